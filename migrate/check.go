@@ -13,7 +13,7 @@ import (
 
 	v1 "example.com/holdfast/v1"
 
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/rules"
 )
 
 // check reads every entry and returns the manifest. Invalid entries cause a
@@ -56,7 +56,7 @@ func (r *migration) checkOne(e *entry) (problem, err error) {
 	case e.file.Links > 1:
 		return fmt.Errorf("%w: the file has %d hard links; remove the links outside the queue directory", v1.ErrPathMismatch, e.file.Links), nil
 	}
-	if err := queue.CheckID(e.ID); err != nil {
+	if err := rules.CheckID(e.ID); err != nil {
 		return err, nil
 	}
 	payload, err := r.src.Read(e.file)
@@ -71,7 +71,7 @@ func (r *migration) checkOne(e *entry) (problem, err error) {
 		return nil, err
 	}
 	bytes, depth := r.o.bounds()
-	if err := queue.CheckPayload(payload, bytes, depth); err != nil {
+	if err := rules.CheckPayload(payload, bytes, depth); err != nil {
 		return err, nil
 	}
 	e.sum = sha256.Sum256(payload)

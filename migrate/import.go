@@ -9,7 +9,7 @@ import (
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/rules"
 )
 
 // Import imports a v1 directory into a queue, or resumes an interrupted import.
@@ -24,7 +24,7 @@ func Import(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 	if !o.SourceStopped && !o.DryRun {
 		return rep, ErrSourceNotStopped
 	}
-	if err := queue.CheckQueue(o.Queue); err != nil {
+	if err := rules.CheckQueue(o.Queue); err != nil {
 		return rep, err
 	}
 	m, err := peekMarker(&o)

@@ -16,6 +16,7 @@ import (
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -232,7 +233,7 @@ func TestDuplicateIDs(t *testing.T) {
 		t.Errorf("changed to\n%s", after)
 	}
 	_, err = st.Clear(ctx, "mail", queue.ClearOptions{})
-	must(t, err, st.Purge(ctx, "c", queue.PurgeOptions{}))
+	must(t, err, byname.Purge(ctx, st, "c", queue.PurgeOptions{}))
 	_, err = Import(ctx, st, s.options())
 	must(t, err)
 	if diff := diffMessages(s.holds(st), s.want); diff != "" {

@@ -142,7 +142,7 @@ func (s *fixture) holds(st *v2.Store) map[string]string {
 	failed, err := st.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: 10_000})
 	must(s.t, err)
 	for _, e := range failed.Entries {
-		shown, err := st.ShowFailed(ctx, e.FailedName, queue.FailedFilter{})
+		shown, err := st.LookupFailed(ctx, e.FailedName, queue.FailedFilter{})
 		must(s.t, err)
 		got["failed/"+e.FailedName] = string(shown.Payload)
 	}

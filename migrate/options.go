@@ -8,6 +8,7 @@ import (
 
 	v1 "example.com/holdfast/v1"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -86,7 +87,7 @@ func (o *Options) v1() *v1.Options {
 }
 
 func (o *Options) bounds() (bytes, depth int) {
-	return cmp.Or(o.MaxPayloadBytes, queue.DefaultMaxPayloadBytes), cmp.Or(o.MaxPayloadDepth, queue.DefaultMaxPayloadDepth)
+	return cmp.Or(o.MaxPayloadBytes, rules.DefaultMaxPayloadBytes), cmp.Or(o.MaxPayloadDepth, rules.DefaultMaxPayloadDepth)
 }
 
 func (o *Options) at(step string) {

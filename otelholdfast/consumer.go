@@ -10,6 +10,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.45.0"
 	"go.opentelemetry.io/otel/trace"
 
+	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -47,7 +48,7 @@ func Middleware(o Options) worker.Middleware {
 				}
 			}()
 			err = next(ctx, m)
-			m.OnAck(t.inject(ctx, m.TakeFollowUps())...)
+			m.OnAck(t.inject(ctx, attach.Of(m).TakeFollowUps())...)
 			return err
 		}
 	}

@@ -12,32 +12,11 @@ import (
 // Wrap returns a store whose Enqueue, EnqueueBatch, EnqueueFlow and Update add
 // the context of a "send" span to their messages. It does not modify their
 // arguments. A call has no span unless some message lacks a trace context.
-//
-// A worker may use the result: it resolves uncertain commits and collects
-// garbage if s does.
-func Wrap(s queue.Store, o Options) queue.Store {
-	traced := &store{s, newTracer(o)}
-	if c, ok := s.(queue.Collector); ok {
-		return &collectingStore{traced, c}
-	}
-	return traced
-}
+func Wrap(s queue.Store, o Options) queue.Store { return &store{s, newTracer(o)} }
 
 type store struct {
 	queue.Store
 	tracer
-}
-
-type collectingStore struct {
-	*store
-	queue.Collector
-}
-
-func (s *store) Resolve(ctx context.Context, u *queue.UncertainError) (bool, error) {
-	if r, ok := s.Store.(queue.Resolver); ok {
-		return r.Resolve(ctx, u)
-	}
-	return false, u
 }
 
 func (s *store) Enqueue(ctx context.Context, name string, m queue.Message) (queue.Enqueued, error) {
@@ -62,9 +41,9 @@ func (s *store) EnqueueBatch(ctx context.Context, name string, ms []queue.Messag
 }
 
 func (s *store) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
-	changes := []queue.Change{queue.FlowChange{Flow: f}}
+	changes := []queue.Change{f}
 	return send(ctx, s.tracer, changes, func(ctx context.Context, changes ...queue.Change) ([]queue.Enqueued, error) {
-		return s.Store.EnqueueFlow(ctx, changes[0].(queue.FlowChange).Flow)
+		return s.Store.EnqueueFlow(ctx, changes[0].(queue.Flow))
 	})
 }
 

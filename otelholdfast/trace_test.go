@@ -17,6 +17,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/otelholdfast"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
@@ -83,7 +84,7 @@ func TestEveryEnqueueCarriesTheContext(t *testing.T) {
 		"batch": {"send q", 2, func(s queue.Store) { must(s.EnqueueBatch(ctx, "q", batch)) }},
 		"flow":  {"send", 2, func(s queue.Store) { must(s.EnqueueFlow(ctx, flow)) }},
 		"update": {"send", 3, func(s queue.Store) {
-			must(s.Update(ctx, queue.EnqueueChange{Queue: "q", Message: m}, queue.FlowChange{Flow: flow}))
+			must(s.Update(ctx, queue.EnqueueChange{Queue: "q", Message: m}, flow))
 		}},
 	} {
 		o, spans := recording()
@@ -112,7 +113,7 @@ func TestFullHeadersDoNotRefuseAMessage(t *testing.T) {
 	s := otelholdfast.Wrap(memory.New(nil), o)
 	ctx := baggage.ContextWithBaggage(t.Context(), must(baggage.Parse("k="+strings.Repeat("v", 100))))
 	for free, want := range map[int]int{1: 1, 100: 2, 300: 3} {
-		headers := map[string]string{"x": strings.Repeat("x", queue.MaxHeaderBytes-free)}
+		headers := map[string]string{"x": strings.Repeat("x", rules.MaxHeaderBytes-free)}
 		must(s.Enqueue(ctx, "q", queue.Message{Payload: []byte("1"), Headers: headers}))
 		if got := len(must(s.Claim(ctx, "q", queue.ClaimOptions{})).Deliveries[0].Headers); got != want {
 			t.Errorf("%d bytes free: %d headers, want %d", free, got, want)
@@ -143,18 +144,5 @@ func TestSpanStatus(t *testing.T) {
 			t.Errorf("%s: action %s", name, r.Action)
 		}
 		check(name, want)
-	}
-}
-
-type fileLike struct{ queue.Store }
-
-func (fileLike) WaitGarbage(context.Context) error                            { return nil }
-func (fileLike) CollectGarbage(context.Context) (int64, error)                { return 7, nil }
-func (fileLike) Resolve(context.Context, *queue.UncertainError) (bool, error) { return true, nil }
-
-func TestWrapKeepsOptionalInterfaces(t *testing.T) {
-	s := otelholdfast.Wrap(fileLike{}, otelholdfast.Options{})
-	if must(s.(queue.Collector).CollectGarbage(t.Context())) != 7 || !must(s.(queue.Resolver).Resolve(t.Context(), nil)) {
-		t.Error("the calls did not reach the store")
 	}
 }

@@ -14,6 +14,8 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.45.0"
 	"go.opentelemetry.io/otel/trace"
 
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -56,7 +58,7 @@ func (t tracer) start(ctx context.Context, op, queueName string, options ...trac
 
 func setError(span trace.Span, err error) {
 	span.SetAttributes(semconv.ErrorType(err))
-	span.SetStatus(codes.Error, queue.CutError(err.Error()))
+	span.SetStatus(codes.Error, rules.CutError(err.Error()))
 }
 
 // carried returns the span context in the headers, or an invalid one.
@@ -74,7 +76,7 @@ func (t tracer) inject(ctx context.Context, changes []queue.Change) []queue.Chan
 			headers := propagation.MapCarrier{}
 			maps.Copy(headers, m.Headers)
 			t.propagator.Inject(ctx, headers)
-			err := queue.Message{Headers: headers}.Check()
+			err := validate.Message(queue.Message{Headers: headers})
 			if err == nil {
 				m.Headers = headers
 				return
@@ -88,12 +90,12 @@ func (t tracer) inject(ctx context.Context, changes []queue.Change) []queue.Chan
 func editMessages(changes []queue.Change, edit func(queueName string, m *queue.Message)) []queue.Change {
 	changes = slices.Clone(changes)
 	for i, c := range changes {
-		switch c := c.(type) {
+		switch c := validate.Dereference(c).(type) {
 		case queue.EnqueueChange:
 			edit(c.Queue, &c.Message)
 			changes[i] = c
-		case queue.FlowChange:
-			editFlow(&c.Flow, edit)
+		case queue.Flow:
+			editFlow(&c, edit)
 			changes[i] = c
 		}
 	}

@@ -5,42 +5,23 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"sync"
+	"reflect"
+	"slices"
+
+	"example.com/holdfast/internal/rules"
+
+	"example.com/holdfast/internal/attach"
 )
 
-// attached is shared by the copies of a Delivery, so that middleware can pass
-// a copy to the next handler without losing what that handler attaches.
-type attached struct {
-	children func(context.Context, Ref) ([]Outcome, error)
-	progress func([]byte)
-
-	mu        sync.Mutex
-	changes   []Change
-	result    []byte
-	resultErr error
-}
-
-// Bind prepares a delivery for a handler, with nothing attached. Package worker
-// calls it. children serves [Delivery.ChildOutcomes], and progress receives the
-// values of [Delivery.SetProgress]. Either may be nil.
-func (d *Delivery) Bind(children func(context.Context, Ref) ([]Outcome, error), progress func([]byte)) {
-	d.attached = &attached{children: children, progress: progress}
-}
-
-func (d *Delivery) locked(f func(*attached)) {
-	if d.attached == nil {
-		d.Bind(nil, nil)
-	}
-	d.attached.mu.Lock()
-	defer d.attached.mu.Unlock()
-	f(d.attached)
-}
+type attachment = attach.Slot[Change, Outcome]
 
 // OnAck attaches follow-up changes to the delivery. It writes nothing itself.
 // If the handler then returns nil, package worker commits the ack and the
 // changes together, all or none. On any other outcome it drops the changes. A
 // follow-up is therefore enqueued once, however often the handler runs. See
 // worker.Handler for the changes allowed and what happens if one is refused.
+//
+//	m.OnAck(mail.Change(Mail{To: "ann"}, queue.EnqueueOptions{}))
 //
 // Calls accumulate. A handler may call OnAck from several goroutines, and on
 // copies of its delivery, until it returns. It must not modify the payloads
@@ -49,45 +30,37 @@ func (d *Delivery) locked(f func(*attached)) {
 // Store.Ack sees only a receipt and ignores follow-ups. Without a worker,
 // pass an [AckChange] and the changes to Store.Update.
 func (d *Delivery) OnAck(changes ...Change) {
-	d.locked(func(a *attached) { a.changes = append(a.changes, changes...) })
-}
-
-// TakeFollowUps removes and returns the changes attached with [Delivery.OnAck].
-// Middleware that runs a handler again after an error calls it in between.
-func (d *Delivery) TakeFollowUps() (changes []Change) {
-	d.locked(func(a *attached) { changes, a.changes = a.changes, nil })
-	return changes
+	values := slices.Clone(changes)
+	for i, c := range values {
+		if v := reflect.ValueOf(c); v.Kind() == reflect.Pointer && !v.IsNil() {
+			values[i] = c.change()
+		}
+	}
+	attach.Of(d).Add(values...)
 }
 
 // SetResult sets the result that package worker commits with the ack, for the
 // message's [Outcome] and its parent. It writes nothing itself. The value is
-// encoded as by a [Queue], to at most [MaxInlineBytes]. The last call counts.
+// encoded as by a [Queue], to at most 16 KiB. The last call counts.
 //
 // An invalid value returns a *FieldError. Unless the handler sets another, the
 // worker then fails the message instead of acking it.
 func (d *Delivery) SetResult(value any) error {
-	result, err := encodeValue("Result", value, MaxInlineBytes)
-	d.locked(func(a *attached) { a.result, a.resultErr = result, err })
+	result, err := encodeValue("Result", value, rules.MaxInlineBytes)
+	attach.Of(d).SetResult(result, err)
 	return err
-}
-
-// TakeResult removes and returns the encoded value or the error of the last
-// [Delivery.SetResult]. Without a worker, pass the value to AckWithResult.
-func (d *Delivery) TakeResult() (result []byte, err error) {
-	d.locked(func(a *attached) { result, err, a.result, a.resultErr = a.result, a.resultErr, nil, nil })
-	return result, err
 }
 
 // SetProgress reports a value for [Outcome.Progress] without waiting for the
 // store. Package worker writes the latest one with a lease renewal, about once
 // a second. Without a worker it has no effect; use an [ExtendChange].
 //
-// The value is encoded as by a [Queue], to at most [MaxProgressBytes]. An
+// The value is encoded as by a [Queue], to at most 1 KiB. An
 // invalid one returns a *FieldError and changes nothing.
 func (d *Delivery) SetProgress(value any) error {
-	progress, err := encodeValue("Progress", value, MaxProgressBytes)
-	if a := d.attached; len(progress) > 0 && a != nil && a.progress != nil {
-		a.progress(progress)
+	progress, err := encodeValue("Progress", value, rules.MaxProgressBytes)
+	if report := attach.Of(d).Progress; len(progress) > 0 && report != nil {
+		report(progress)
 	}
 	return err
 }
@@ -97,22 +70,22 @@ func encodeValue(field string, value any, limit int) ([]byte, error) {
 	if err != nil {
 		return nil, &FieldError{field, fmt.Sprintf("cannot be encoded as JSON (%v)", err), ErrInvalidPayload}
 	}
-	if err := checkValue(field, encoded, limit); err != nil {
-		return nil, err
+	if reason, err := rules.CheckValue(encoded, limit); err != nil {
+		return nil, &FieldError{field, reason, err}
 	}
 	return bytes.Clone(encoded), nil // the caller may reuse a json.RawMessage
 }
 
 // ChildOutcomes reads the outcomes of the message's children, in the order of
-// [Flow.Children]. Without a worker it returns ErrInvalid; use Tracker.Children.
+// [Flow.Children]. Without a worker it returns ErrInvalid; use Store.Children.
 func (d *Delivery) ChildOutcomes(ctx context.Context) ([]Outcome, error) {
 	switch {
 	case d.Children == 0:
 		return nil, nil
-	case d.attached == nil || d.attached.children == nil:
-		return nil, fmt.Errorf("the delivery is not from a worker; use Tracker.Children: %w", ErrInvalid)
+	case attach.Of(d).Children == nil:
+		return nil, fmt.Errorf("the delivery is not from a worker; use Store.Children: %w", ErrInvalid)
 	}
-	return d.attached.children(ctx, d.Receipt.Ref())
+	return attach.Of(d).Children(ctx)
 }
 
 // ResultOf decodes the result of a completed message. It returns ErrNotFound if

@@ -41,9 +41,21 @@
 // Delivery is at least once: a side effect may repeat if the process dies
 // before the ack is durable.
 //
-// Once faults stop, every due message runs within a bound, or Inspector.Health
+// Once faults stop, every due message runs within a bound, or Store.Health
 // or its [Blocker] names what is in the way. docs/guides/progress.md states the
 // bound.
+//
+// # Names
+//
+// A message ID is 1 to 128 ASCII letters, digits, dots, underscores and hyphens.
+// It must not begin or end with a dot, or be a Windows device name such as NUL.
+//
+// A queue name is one or more IDs joined by slashes, 1,024 bytes at most.
+// Ignoring case, the last must not be enqueue, dequeue, peek, size, status,
+// messages, clear or ack.
+//
+// Keys, kinds, labels and header names are short text: at most 128 bytes of
+// UTF-8 without control characters.
 //
 // # Wrong clocks
 //

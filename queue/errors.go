@@ -4,23 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"example.com/holdfast/internal/rules"
 )
-
-// A class is a sentinel that wraps a more general one without repeating its text.
-type class struct {
-	text string
-	of   error
-}
-
-func (c *class) Error() string { return c.text }
-func (c *class) Unwrap() error { return c.of }
-
-func kind(text string, of error) error { return &class{text, of} }
 
 // Errors from opening or creating a store. Nothing was changed.
 var (
 	// ErrNoStore is returned when the location holds no store.
-	ErrNoStore = kind("store does not exist", ErrNeedsOperator)
+	ErrNoStore = rules.Subclass("store does not exist", ErrNeedsOperator)
 
 	// ErrExists is returned by Create when the location holds a store already.
 	ErrExists = errors.New("store already exists")
@@ -30,37 +21,38 @@ var (
 
 	// ErrVersion is returned when the location holds another program's data, or
 	// a store in a format that this version does not read.
-	ErrVersion = kind("unsupported store format", ErrNeedsOperator)
+	ErrVersion = rules.Subclass("unsupported store format", ErrNeedsOperator)
 
 	// ErrUnsafe is returned when file permissions or server settings would put
 	// messages at risk. The error names what to change.
-	ErrUnsafe = kind("unsafe store configuration", ErrNeedsOperator)
+	ErrUnsafe = rules.Subclass("unsafe store configuration", ErrNeedsOperator)
 
 	// ErrDenied is returned when a server refuses the credentials or a command,
 	// or its certificate cannot be verified.
-	ErrDenied = kind("access denied", ErrNeedsOperator)
+	ErrDenied = rules.Subclass("access denied", ErrNeedsOperator)
 )
 
 // Errors for refused input.
 var (
 	// ErrInvalid is wrapped by every error for a bad argument. Nothing was
 	// changed, and repeating the call will not help.
-	ErrInvalid = errors.New("invalid argument")
+	ErrInvalid = rules.ErrInvalid
 
 	// ErrInvalidName is returned when a queue name, an ID, a failed name, a key
-	// or a label breaks the naming rules; see [CheckID] and [CheckQueue].
-	ErrInvalidName = kind("invalid name", ErrInvalid)
+	// or a label breaks the naming rules; see "Names" in the package
+	// documentation.
+	ErrInvalidName = rules.ErrInvalidName
 
 	// ErrInvalidPayload is returned when a payload is not one JSON value of
 	// RFC 8259 in valid UTF-8, or nests too deeply.
-	ErrInvalidPayload = kind("invalid payload", ErrInvalid)
+	ErrInvalidPayload = rules.ErrInvalidPayload
 
 	// ErrInvalidReceipt is returned when a receipt is malformed, or names
 	// another store.
-	ErrInvalidReceipt = kind("invalid receipt", ErrInvalid)
+	ErrInvalidReceipt = rules.ErrInvalidReceipt
 
 	// ErrTooLarge is returned when a payload, cursor or update exceeds its limit.
-	ErrTooLarge = kind("too large", ErrInvalid)
+	ErrTooLarge = rules.ErrTooLarge
 
 	// ErrDuplicate is returned when an enqueued ID is already pending or
 	// processing and IfExists is Refuse, or when a unique key is held.
@@ -101,10 +93,10 @@ var (
 	ErrLost = errors.New("the lease was lost")
 
 	// ErrStale is returned when the message was returned or claimed again.
-	ErrStale = kind("stale receipt", ErrLost)
+	ErrStale = rules.Subclass("stale receipt", ErrLost)
 
 	// ErrGone is returned when the message was acked, removed or failed.
-	ErrGone = kind("the message is gone", ErrLost)
+	ErrGone = rules.Subclass("the message is gone", ErrLost)
 )
 
 // Errors about failed messages.
@@ -113,7 +105,7 @@ var (
 	// claim is unchanged; call Fail with another name.
 	ErrFailedExists = errors.New("failed message already exists")
 
-	// ErrNotFailed is returned when no failed message has that name.
+	// ErrNotFailed is returned when no failed message has that ID or name.
 	ErrNotFailed = errors.New("no such failed message")
 
 	// ErrInFlight is returned by Reprocess when another generation of the ID
@@ -136,7 +128,7 @@ var (
 	// error also matches ErrUncertain, resolve that first.
 	ErrNeedsOperator = errors.New("the store needs manual intervention")
 
-	// ErrUnresolved is returned by a [Resolver] when the store no longer
+	// ErrUnresolved is returned by [Store.Resolve] when the store no longer
 	// records whether the commit happened.
 	ErrUnresolved = errors.New("the outcome is no longer recorded")
 
@@ -150,18 +142,14 @@ var (
 
 	// ErrCorrupt is returned when stored data violates the format. Nothing is
 	// repaired automatically.
-	ErrCorrupt = kind("the store is corrupt", ErrNeedsOperator)
+	ErrCorrupt = rules.Subclass("the store is corrupt", ErrNeedsOperator)
 
 	// ErrReplaced is returned when the store was moved, deleted or replaced
 	// while it was open. Close it and open it again.
-	ErrReplaced = kind("the store was moved or replaced while open", ErrNeedsOperator)
-
-	// ErrCopying is returned by the destination of "holdfast copy" until the copy
-	// is verified. If that command was interrupted, run it again.
-	ErrCopying = kind("the store holds an unfinished copy; wait for holdfast copy, or run it again", ErrNeedsOperator)
+	ErrReplaced = rules.Subclass("the store was moved or replaced while open", ErrNeedsOperator)
 
 	// ErrReadOnly is returned for a change to a store that was opened read-only.
-	ErrReadOnly = kind("the store is read-only", ErrNeedsOperator)
+	ErrReadOnly = rules.Subclass("the store is read-only", ErrNeedsOperator)
 
 	// ErrClosed is returned when the store was closed.
 	ErrClosed = errors.New("the store is closed")
@@ -262,7 +250,7 @@ func (e *BatchError) Unwrap() []error {
 // and the cause.
 //
 // It carries the result that the call would have returned. Use that result only
-// after a [Resolver] confirms the commit. If the commit was lost, another
+// after [Store.Resolve] confirms the commit. If the commit was lost, another
 // worker may be given the same receipts.
 type UncertainError struct {
 	Revision uint64 // the revision that the commit would have

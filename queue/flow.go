@@ -23,6 +23,9 @@ package queue
 // Cancelling a live or failed parent cancels its live descendants, also below a
 // failed child. If a parent fails or is removed in any other way, its children
 // continue.
+//
+// A flow has at most 5,000 messages and 16 levels; a larger one returns
+// ErrTooLarge. As a [Change], it behaves like Store.EnqueueFlow.
 type Flow struct {
 	// Queue is required for the root. Empty in a child: the queue of its parent.
 	Queue string
@@ -36,9 +39,3 @@ type Flow struct {
 	// Optional lets the parent run however this message ends.
 	Optional bool
 }
-
-// Limits of a flow. A larger one returns ErrTooLarge.
-const (
-	MaxFlowMessages = 5000
-	MaxFlowDepth    = 16 // levels, including the root
-)

@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// DefaultMaxWait is used when HealthOptions.MaxWait is zero.
-const DefaultMaxWait = 5 * time.Minute
-
 // HealthOptions configures Health.
 type HealthOptions struct {
 	// Queues selects the queues. Findings about the whole store are always
@@ -17,7 +14,7 @@ type HealthOptions struct {
 	// MaxWait is how long due work may wait for a worker. Ready messages are a
 	// warning after this time, and an expired lease, a due tick or a kind without
 	// a handler is a problem. Raise it if workers run only now and then. At most
-	// [MaxLease]. Zero: [DefaultMaxWait].
+	// 100 years. Zero: 5 minutes.
 	MaxWait time.Duration
 }
 
@@ -64,38 +61,30 @@ func (s Severity) String() string {
 // A Finding is one thing that keeps messages from running. A report has at most
 // one for each Code and Queue.
 type Finding struct {
-	Code     FindingCode
+	// Code is stable. These concern one queue:
+	//
+	//	unclaimed        nobody has claimed ready messages for MaxWait
+	//	paused           the same, because the queue is paused
+	//	limited          the same, because of its concurrency limit
+	//	unreadable       the same, because the next one cannot be read
+	//	importing        an open import stops claims
+	//	overdue_leases   nobody has reaped expired leases
+	//	overdue_ticks    nobody has fired a due tick
+	//	unhandled_kind   workers have no handler for some messages
+	//
+	// These concern the whole store:
+	//
+	//	suspect_clock    the clock is earlier than times in the store
+	//	low_space        little disk space, inodes or server memory
+	//	stuck_lock       a writer holds the lock and does not finish
+	//	needs_recovery   a writer died inside a commit
+	//	too_few_replicas writes cannot be confirmed
+	//	unavailable      the store cannot be read
+	Code string
+
 	Severity Severity
 	Queue    string    // empty: it concerns the whole store
 	Since    time.Time // when it began; zero: unknown
 	Detail   string    // what was found; the wording may change
 	Remedy   string    // what to do about it; never empty
 }
-
-// A FindingCode identifies the type of a [Finding]. Codes are stable.
-type FindingCode string
-
-// Findings about one queue.
-const (
-	FindingUnclaimed     FindingCode = "unclaimed"      // nobody has claimed ready messages for MaxWait
-	FindingPaused        FindingCode = "paused"         // the same, because the queue is paused
-	FindingLimited       FindingCode = "limited"        // the same, because of its concurrency limit
-	FindingUnreadable    FindingCode = "unreadable"     // the same, because the next one cannot be read
-	FindingImporting     FindingCode = "importing"      // an open import stops claims
-	FindingOverdueLeases FindingCode = "overdue_leases" // nobody has reaped expired leases
-	FindingOverdueTicks  FindingCode = "overdue_ticks"  // nobody has fired a due tick
-	FindingUnhandledKind FindingCode = "unhandled_kind" // workers have no handler for some messages
-)
-
-// Findings about the whole store.
-const (
-	// FindingClock means that the clock is earlier than times in the store. It
-	// names a queue if it is about a lease.
-	FindingClock FindingCode = "suspect_clock"
-
-	FindingLowSpace      FindingCode = "low_space"        // of disk space, inodes or server memory
-	FindingStuckLock     FindingCode = "stuck_lock"       // a writer holds the lock and does not finish
-	FindingNeedsRecovery FindingCode = "needs_recovery"   // a writer died inside a commit
-	FindingReplicas      FindingCode = "too_few_replicas" // writes cannot be confirmed
-	FindingUnavailable   FindingCode = "unavailable"      // the store cannot be read
-)

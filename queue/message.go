@@ -7,7 +7,8 @@ import (
 
 // A Message is the input to Enqueue.
 type Message struct {
-	// ID identifies the message in its queue; see [CheckID]. Empty: a new UUIDv7.
+	// ID identifies the message in its queue; see "Names" in the package
+	// documentation. Empty: a new UUIDv7.
 	ID string
 
 	// Payload is one JSON value. It is delivered byte for byte.
@@ -15,8 +16,8 @@ type Message struct {
 
 	// Key groups messages that are delivered one at a time, in enqueue order. A
 	// message starts to block later ones of its key when it is first due and
-	// has no older live generation. It keeps blocking them during retries. See
-	// [CheckText] for valid keys. Empty: no key.
+	// has no older live generation. It keeps blocking them during retries. It
+	// is short text, as defined under "Names". Empty: no key.
 	Key string
 
 	// NotBefore is the time at which the message becomes due, rounded up to a
@@ -24,7 +25,7 @@ type Message struct {
 	NotBefore time.Time
 
 	// Delay makes the message due this long after the enqueue, by the store's
-	// clock. At most [MaxLease]; it cannot be combined with NotBefore. Zero: at once.
+	// clock. At most 100 years; it cannot be combined with NotBefore. Zero: at once.
 	Delay time.Duration
 
 	// IfExists applies if the ID is already pending or processing, or the unique
@@ -42,9 +43,9 @@ type Message struct {
 	// returns ErrDuplicate if the holder has completed, or if it must take that ID
 	// while its own is live or unrelated work is pending under the holder's.
 	Unique    string
-	UniqueFor time.Duration // or [UniqueWhileLive]. Zero: [DefaultUniqueFor]
+	UniqueFor time.Duration // or [UniqueWhileLive]. Zero: 24 hours
 
-	// Priority is from 0 to [MaxPriority]. Ready messages with a higher one are
+	// Priority is from 0 to 1000. Ready messages with a higher one are
 	// claimed first, also by a fair claim, and equal ones in enqueue order. It
 	// never changes the order within a key. See "Large backlogs" in the package
 	// documentation for when a scheduled message becomes ready.
@@ -54,12 +55,16 @@ type Message struct {
 	// Zero: as in the queue's [Settings].
 	Retention time.Duration
 
-	// Kind selects a handler; see [CheckText] for valid values. Empty: none.
+	// Kind selects a handler. It is short text, like Key. Empty: none.
 	Kind string
 
 	// Headers are UTF-8 text for middleware, such as a trace context: at most
-	// [MaxHeaders] with [MaxHeaderBytes] in total. Names follow [CheckText].
+	// 32, of 4 KiB in total. Names are short text.
 	Headers map[string]string
+
+	// Err is set by [Queue.Message] if the value cannot be encoded. A store
+	// refuses the message with that error, so callers need not check it.
+	Err error
 }
 
 // UniqueWhileLive is the Message.UniqueFor of a key that the ack frees.
@@ -111,8 +116,8 @@ type Enqueued struct {
 // reaped by receipt or after its holder dies.
 const NoDeadline time.Duration = -1
 
-// DefaultLease is used when a lease length is zero.
-const DefaultLease = 5 * time.Minute
+// DefaultLease is used when a lease length is zero, by stores and by workers.
+const DefaultLease = time.Minute
 
 // ClaimOptions configures Claim. The zero value claims one message for
 // [DefaultLease].
@@ -171,7 +176,7 @@ type Delivery struct {
 	Failures uint64
 	Expiries uint64 // claims of this generation that ended by reaping
 
-	attached *attached // see Bind
+	attachment // what a handler attaches, and its link to the worker
 }
 
 // Attempt returns the number of claims of this generation, including this one.
@@ -210,28 +215,8 @@ type Returned struct {
 	Attempt    uint64    // of the claim that ended
 
 	// Set by Reap.
-	Cause    ReapCause
+	Cause    string // "deadline", "worker_died", or "operator" for a reap by receipt
 	Expiries uint64 // including this one
-}
-
-// A ReapCause is why a lease was ended.
-type ReapCause string
-
-const (
-	ByDeadline    ReapCause = "deadline"    // the lease expired
-	ByWorkerDeath ReapCause = "worker_died" // the worker's process is known to be dead
-	ByOperator    ReapCause = "operator"    // the caller passed the receipt
-)
-
-// Description returns the cause as a phrase for logs.
-func (c ReapCause) Description() string {
-	switch c {
-	case ByWorkerDeath:
-		return "the previous worker died"
-	case ByOperator:
-		return "the lease was ended on request"
-	}
-	return "the lease expired"
 }
 
 // FailOptions configures Fail.
@@ -251,7 +236,7 @@ type ReapOptions struct {
 	Receipt *Receipt
 }
 
-// ReprocessOptions configures Reprocess.
+// ReprocessOptions configures a [ReprocessChange].
 type ReprocessOptions struct {
 	Namespace string // the failed namespace. Empty: the default one
 
@@ -269,7 +254,7 @@ type ClearOptions struct {
 	Leased bool // also remove leased messages; their workers get ErrGone
 }
 
-// PurgeOptions configures Purge.
+// PurgeOptions configures a [PurgeChange].
 type PurgeOptions struct {
 	Namespace string // the failed namespace. Empty: the default one
 

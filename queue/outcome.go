@@ -17,17 +17,6 @@ func (e Enqueued) Ref() Ref { return Ref{e.Queue, e.ID, e.Generation} }
 // Ref returns the generation that was claimed.
 func (r Receipt) Ref() Ref { return Ref{r.Queue, r.ID, r.Generation} }
 
-// Check returns ErrInvalidName if a field is not a valid name.
-func (r Ref) Check() error {
-	if err := CheckQueue(r.Queue); err != nil {
-		return err
-	}
-	if err := CheckID(r.ID); err != nil || r.Generation == "" {
-		return err
-	}
-	return checkComponent("generation", r.Generation)
-}
-
 // States that only an [Outcome] has.
 const (
 	Completed State = "completed" // acked
@@ -54,6 +43,3 @@ type Outcome struct {
 	Namespace  string    // of FailedName
 	EndedAt    time.Time // zero while it is live or unknown
 }
-
-// WaitRetention is the least retention of a message that WaitOutcome finds live.
-const WaitRetention = time.Minute

@@ -8,6 +8,7 @@ import "time"
 // queue that has a periodic message, and it wakes WaitDue. Advancing the schedule
 // and enqueueing are one commit, so each tick fires once however many workers
 // there are. If the store is full, the tick is tried again ten seconds later.
+// A queue has at most 1,000 periodic messages.
 type Periodic struct {
 	Queue string
 	Name  string // unique in the queue; a valid ID of at most 100 bytes
@@ -36,7 +37,7 @@ type Periodic struct {
 	// or unattended queue holds one message for the schedule.
 	KeepAll bool
 
-	// Message is the template, with a payload of at most [MaxInlineBytes]. An
+	// Message is the template, with a payload of at most 16 KiB. An
 	// empty ID becomes NAME-TIME for each tick. With a fixed ID, a tick is skipped
 	// while the previous message is live. NotBefore, Delay, Unique and IfExists
 	// must be zero.
@@ -49,6 +50,3 @@ type Periodic struct {
 	// It is ignored in an argument.
 	Skipped uint64
 }
-
-// MaxPeriodic limits the periodic messages of one queue.
-const MaxPeriodic = 1000

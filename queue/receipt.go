@@ -1,10 +1,11 @@
 package queue
 
 import (
-	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
+
+	"example.com/holdfast/internal/rules"
 )
 
 // A Receipt identifies one claim, and is valid while that claim is the
@@ -52,7 +53,7 @@ func (r *Receipt) UnmarshalText(text []byte) error {
 func ParseReceipt(text string) (Receipt, error) {
 	// Do not quote arbitrary text in the error: it might be a payload.
 	for i := range len(text) {
-		if c := text[i]; !nameByte(c) && c != '/' && c != ':' && c != '@' {
+		if c := text[i]; !rules.NameByte(c) && c != '/' && c != ':' && c != '@' {
 			return Receipt{}, fmt.Errorf("receipt of %d bytes has an invalid character at byte %d: %w", len(text), i, ErrInvalidReceipt)
 		}
 	}
@@ -71,29 +72,10 @@ func ParseReceipt(text string) (Receipt, error) {
 		return Receipt{}, fmt.Errorf("%q: the attempt must be a positive integer: %w", clip(text), ErrInvalidReceipt)
 	}
 	r.Attempt = attempt
-	if err := r.Check(); err != nil {
+	if err := rules.CheckReceipt(r); err != nil {
 		return Receipt{}, fmt.Errorf("%q: %w", clip(text), err)
 	}
 	return r, nil
-}
-
-// maxAttempt is the largest number that every engine stores exactly.
-const maxAttempt = 1<<53 - 1
-
-// Check returns [ErrInvalidReceipt] if no store can have issued r, such as the
-// zero Receipt. It does not say whether the claim is still current.
-func (r Receipt) Check() error {
-	err := cmp.Or(checkComponent("store", r.Store), CheckQueue(r.Queue), CheckID(r.ID), checkComponent("generation", r.Generation))
-	if err == nil && r.Nonce != "" {
-		err = checkComponent("nonce", r.Nonce)
-	}
-	if err != nil {
-		return fmt.Errorf("%v: %w", err, ErrInvalidReceipt)
-	}
-	if r.Attempt == 0 || r.Attempt > maxAttempt {
-		return fmt.Errorf("the attempt must be from 1 to %d: %w", uint64(maxAttempt), ErrInvalidReceipt)
-	}
-	return nil
 }
 
 // clip shortens s for an error message.

@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"example.com/holdfast/internal/rules"
+
 	"encoding/json"
 	"errors"
 	"strings"
@@ -8,7 +10,7 @@ import (
 )
 
 func TestReceiptText(t *testing.T) {
-	r := Receipt{Store: "abcdefghijklmnopqrstuvwxyz", Queue: "bot/inbox", ID: "update.42", Generation: "zyxwvutsrqponmlkjihgfedcba.7", Attempt: maxAttempt}
+	r := Receipt{Store: "abcdefghijklmnopqrstuvwxyz", Queue: "bot/inbox", ID: "update.42", Generation: "zyxwvutsrqponmlkjihgfedcba.7", Attempt: 1<<53 - 1}
 	const text = "abcdefghijklmnopqrstuvwxyz:bot/inbox:update.42:zyxwvutsrqponmlkjihgfedcba.7:9007199254740991"
 	if got := r.String(); got != text {
 		t.Errorf("String: %q; want %q", got, text)
@@ -79,7 +81,7 @@ func FuzzParseReceipt(f *testing.F) {
 		if got := r.String(); got != text {
 			t.Fatalf("%q round-tripped as %q", text, got)
 		}
-		if r.Attempt == 0 || CheckQueue(r.Queue) != nil || CheckID(r.ID) != nil {
+		if r.Attempt == 0 || rules.CheckQueue(r.Queue) != nil || rules.CheckID(r.ID) != nil {
 			t.Fatalf("%q parsed as %+v", text, r)
 		}
 	})

@@ -1,9 +1,6 @@
 package queue
 
 import (
-	"cmp"
-	"fmt"
-	"math"
 	"time"
 )
 
@@ -28,7 +25,7 @@ type Settings struct {
 	Per  time.Duration
 }
 
-// A Setting selects a part of [Settings] for [Admin.Configure].
+// A Setting selects a part of [Settings] for [Store.Configure].
 type Setting string
 
 // The settings that can be changed separately.
@@ -37,21 +34,3 @@ const (
 	ConcurrencySetting Setting = "concurrency"
 	RateSetting        Setting = "rate" // Rate and Per
 )
-
-// Check returns a *FieldError for the first invalid field.
-func (s Settings) Check() error {
-	if (s.Rate == 0) != (s.Per == 0) && s.Rate >= 0 && s.Per >= 0 {
-		return &FieldError{"Rate", "and Per must be set together", ErrInvalid}
-	}
-	return cmp.Or(
-		checkRange("Retention", s.Retention, MaxLease), checkRange("Concurrency", s.Concurrency, math.MaxInt32),
-		checkRange("Rate", s.Rate, math.MaxInt32), checkRange("Per", s.Per, MaxLease),
-	)
-}
-
-func checkRange[T int | time.Duration](field string, value, most T) error {
-	if value < 0 || value > most {
-		return &FieldError{field, fmt.Sprintf("is %v, must be from 0 to %v", value, most), ErrInvalid}
-	}
-	return nil
-}

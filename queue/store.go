@@ -6,8 +6,9 @@ import (
 )
 
 // A Store is a set of queues that share failed messages, a clock and a sequence
-// of commits. Every engine implements it. Code that needs only part of a store
-// should accept one of the embedded interfaces. These rules apply to all of them:
+// of commits. Every engine implements it. A wrapper or a fake should embed a
+// Store, because methods may be added. Most programs use a typed [Queue] and
+// package worker instead of calling the methods themselves.
 //
 // Methods are safe for concurrent use. A nil error means that the change is as
 // durable as the engine can make it; on disk, it survives a power loss. An error
@@ -17,38 +18,18 @@ import (
 // settlement returns ErrLost, and a repeated enqueue of a live ID follows
 // Message.IfExists.
 //
+// A method that takes a [Receipt] returns a *LostError, which wraps ErrStale or
+// ErrGone, if the receipt is no longer valid, and ErrInvalidReceipt if this
+// store cannot have issued it.
+//
 // An engine may merge concurrent calls into one commit. A call that is invalid,
 // refused or too large for the free space does not fail the others.
 //
 // Cancelling the context has no effect once a call has entered a commit. The
 // call then waits for the commit and returns its result.
 type Store interface {
-	Client
-	Inspector
-	Admin
-	Scheduler
-
-	// Close waits for commits in progress. All other calls return ErrClosed.
-	// It does not release leases.
-	Close() error
-}
-
-// A Client is the part of a [Store] that produces and processes messages. It is
-// enough for a typed [Queue] and for a worker on that queue.
-type Client interface {
-	Producer
-	Claimer
-	Settler
-	Updater
-	Reaper
-	Notifier
-	Tracker
-}
-
-// A Producer adds messages. A queue is created on first use.
-type Producer interface {
-	// Enqueue adds one message. Errors: ErrDuplicate, ErrInvalid, ErrFull,
-	// *FailedFlowError.
+	// Enqueue adds one message, and creates the queue if it is new. Errors:
+	// ErrDuplicate, ErrInvalid, ErrFull, *FailedFlowError.
 	Enqueue(ctx context.Context, queue string, m Message) (Enqueued, error)
 
 	// EnqueueBatch adds the messages in order and in one commit. If any is
@@ -58,10 +39,7 @@ type Producer interface {
 	// EnqueueFlow adds a whole tree in one commit, or nothing. The result lists
 	// each parent before its children, depth first. Errors: as for Enqueue.
 	EnqueueFlow(ctx context.Context, f Flow) ([]Enqueued, error)
-}
 
-// A Claimer leases messages.
-type Claimer interface {
 	// Claim leases ready messages by priority and then by age, as far as the
 	// queue's [Settings] allow, or returns an empty result. See
 	// "Large backlogs" in the package documentation for an exception to the order.
@@ -76,16 +54,11 @@ type Claimer interface {
 	// another message of the key is leased; ErrWaiting; *DamagedError, after
 	// failing the message.
 	Load(ctx context.Context, queue, id string, o LoadOptions) (Delivery, error)
-}
 
-// A Settler ends or changes a claim. Every method returns a *LostError, which
-// wraps ErrStale or ErrGone, if the receipt is no longer valid, and
-// ErrInvalidReceipt if this store cannot have issued it.
-type Settler interface {
 	// Ack removes a message as done.
 	Ack(ctx context.Context, r Receipt) error
 
-	// AckWithResult also stores a JSON value of at most [MaxInlineBytes] in the
+	// AckWithResult also stores a JSON value of at most 16 KiB in the
 	// same commit, for the message's [Outcome] and its parent. result may be nil.
 	AckWithResult(ctx context.Context, r Receipt, result []byte) error
 
@@ -115,18 +88,12 @@ type Settler interface {
 	// ReplacePayload changes the payload of a claimed message. The receipt stays
 	// valid. Errors: ErrInvalidPayload, ErrTooLarge.
 	ReplacePayload(ctx context.Context, r Receipt, payload []byte) error
-}
 
-// An Updater commits several changes atomically.
-type Updater interface {
 	// Update applies the changes in order, across queues, and returns a result
 	// for each. If one is refused, it applies none and returns an *UpdateError.
 	// A claim that finds nothing is not an error.
 	Update(ctx context.Context, changes ...Change) ([]Applied, error)
-}
 
-// A Reaper recovers the messages of workers that have stopped.
-type Reaper interface {
 	// Reap ends leases that have expired or whose holder is dead, ordered by
 	// queue name and then by age. Each message returns to its queue or, at
 	// MaxExpiries, fails under a free name.
@@ -143,10 +110,7 @@ type Reaper interface {
 	// busy to claim. It returns the time until the next tick, or 0 if the store
 	// has no periodic message. It writes nothing if no tick is due.
 	FirePeriodic(ctx context.Context) (next time.Duration, err error)
-}
 
-// A Notifier lets a consumer sleep until there is work.
-type Notifier interface {
 	// WaitDue blocks until a message can be claimed from one of the queues, or
 	// from any queue if none is named. It sees commits of other processes too.
 	// The next claim may still find nothing.
@@ -155,27 +119,21 @@ type Notifier interface {
 	// WaitCancelled blocks until some of 1 to 10,000 claims are cancelled or no
 	// longer valid, and returns their receipts. An [ExtendChange] shows which.
 	WaitCancelled(ctx context.Context, receipts ...Receipt) ([]Receipt, error)
-}
 
-// A Tracker reports what has become of messages. A [Ref] without a generation
-// selects the newest live one of its ID, or else the one that ended last.
-type Tracker interface {
 	// Outcome returns the present state of a generation. One that the store does
-	// not know has the state Unknown; that is not an error.
+	// not know has the state Unknown; that is not an error. A ref without a
+	// generation selects the newest live one, or else the one that ended last.
 	Outcome(ctx context.Context, ref Ref) (Outcome, error)
 
 	// WaitOutcome blocks while the generation is live. Unless the store is
-	// read-only or full, it raises that message's retention to [WaitRetention].
+	// read-only or full, it raises that message's retention to one minute.
 	// Enqueue with a retention, or the message may end unknown before this call.
 	WaitOutcome(ctx context.Context, ref Ref) (Outcome, error)
 
 	// Children returns the outcomes of a live or failed parent's children in the
 	// order of [Flow.Children], whatever their retention. Errors: ErrNotFound.
 	Children(ctx context.Context, parent Ref) ([]Outcome, error)
-}
 
-// A Scheduler manages periodic messages.
-type Scheduler interface {
 	// SetPeriodic adds or replaces a periodic message and returns the time of its
 	// next tick. That time is kept unless Cron, Zone or Every has changed, so a
 	// program may call it at every start. Errors: *FieldError, ErrInvalid.
@@ -186,10 +144,7 @@ type Scheduler interface {
 
 	// ListPeriodic returns the periodic messages of a queue, sorted by name.
 	ListPeriodic(ctx context.Context, queue string) ([]Periodic, error)
-}
 
-// An Inspector reads a store without changing it.
-type Inspector interface {
 	// Cursor returns the value of the queue's last [CursorChange], or "".
 	Cursor(ctx context.Context, queue string) (string, error)
 
@@ -207,8 +162,15 @@ type Inspector interface {
 	// ListFailed returns a page of failed messages, sorted by failed name.
 	ListFailed(ctx context.Context, f FailedFilter, o ListOptions) (Page, error)
 
-	// ShowFailed returns a failed message with its payload, or ErrNotFailed.
-	ShowFailed(ctx context.Context, failedName string, f FailedFilter) (Entry, error)
+	// ShowFailed returns the failed message with a queue and ID, and its payload,
+	// or ErrNotFailed. If the ID has failed several times and ref names no
+	// generation, it selects the latest failure. Unless that message is the
+	// newest with its ID, the call scans the queue's failed messages.
+	ShowFailed(ctx context.Context, ref Ref) (Entry, error)
+
+	// LookupFailed is like ShowFailed, but takes a name in the failed index that
+	// the queues of f.Namespace share; see Fail.
+	LookupFailed(ctx context.Context, failedName string, f FailedFilter) (Entry, error)
 
 	// Status returns the counts and counters of queues from one snapshot.
 	Status(ctx context.Context, o StatusOptions) (Status, error)
@@ -221,12 +183,9 @@ type Inspector interface {
 
 	// Wait blocks until one snapshot shows the selected work complete, and
 	// returns that snapshot. It returns an error if the store needs recovery.
-	// A tick that has not fired is not a message yet; see Reaper.FirePeriodic.
+	// A tick that has not fired is not a message yet; see Store.FirePeriodic.
 	Wait(ctx context.Context, o WaitOptions) (Status, error)
-}
 
-// An Admin manages queues and failed messages.
-type Admin interface {
 	// Cancel ends a live generation, or all of an ID if ref names none.
 	//
 	// A message in processing is durably marked instead, and running is true. It
@@ -255,10 +214,14 @@ type Admin interface {
 	// the last error, and the due time of a message that was never claimed.
 	// Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
 	// ErrDuplicate if another message holds its unique key.
-	Reprocess(ctx context.Context, failedName string, o ReprocessOptions) error
+	//
+	// ref selects the message as in ShowFailed. A [ReprocessChange] selects it by
+	// failed name instead, and has options.
+	Reprocess(ctx context.Context, ref Ref) error
 
-	// Purge removes a failed message, or returns ErrNotFailed.
-	Purge(ctx context.Context, failedName string, o PurgeOptions) error
+	// Purge removes a failed message, selected as in ShowFailed, or returns
+	// ErrNotFailed. A [PurgeChange] selects it by failed name instead.
+	Purge(ctx context.Context, ref Ref) error
 
 	// Clear removes a queue's pending messages, and optionally its leased ones,
 	// and returns their number. It is atomic for a queue of any size.
@@ -271,8 +234,10 @@ type Admin interface {
 	DeleteQueue(ctx context.Context, queue string) (uint64, error)
 
 	// Pause makes Claim find nothing in the queue until Resume. Other calls,
-	// including Load, still work. Both methods are idempotent.
+	// including Load, still work. It is idempotent.
 	Pause(ctx context.Context, queue string) error
+
+	// Resume ends a pause. It is idempotent.
 	Resume(ctx context.Context, queue string) error
 
 	// SetFailedNamespace sets the namespace for the queue's messages that fail
@@ -284,15 +249,11 @@ type Admin interface {
 	// earlier than the creation counts as wrong. See "Wrong clocks" in the
 	// package documentation.
 	AcceptClock(ctx context.Context) error
-}
 
-// A Collector is a [Store] that frees the space of finished messages when asked
-// to. worker.Options.CollectEvery requires one. Every engine is a Collector,
-// but only the file engine has anything to do.
-type Collector interface {
 	// CollectGarbage deletes data that no message refers to and returns the
 	// number of bytes freed, also on error. It may run concurrently with other
-	// calls, and may be interrupted and repeated at any time.
+	// calls, and may be interrupted and repeated at any time. Only the file
+	// engine has anything to do; see worker.Options.CollectEvery.
 	CollectGarbage(ctx context.Context) (freed int64, err error)
 
 	// WaitGarbage blocks until space or inodes are running out and a collection
@@ -300,12 +261,16 @@ type Collector interface {
 	// are paced, so a loop may alternate it with CollectGarbage, even on a disk
 	// that stays full. An engine with nothing to collect blocks until ctx ends.
 	WaitGarbage(ctx context.Context) error
-}
 
-// A Resolver is a [Store] that can determine the outcome of an uncertain commit.
-type Resolver interface {
 	// Resolve reports whether the commit that returned u took effect. If so, the
 	// commit is now durable and the results in u are valid. On error the outcome
 	// is still unknown. It returns ErrInvalid if u came from another store.
 	Resolve(ctx context.Context, u *UncertainError) (committed bool, err error)
+
+	// ID returns the store's random ID, which is part of every receipt.
+	ID() string
+
+	// Close waits for commits in progress. All other calls return ErrClosed.
+	// It does not release leases.
+	Close() error
 }

@@ -17,16 +17,16 @@ import (
 // Values are encoded with encoding/json, without HTML escaping. A
 // json.RawMessage is passed through byte for byte.
 type Queue[T any] struct {
-	store Client
+	store Store
 	name  string
 }
 
 // New returns a handle for the named queue without accessing the store. The
 // first call reports an invalid name.
-func New[T any](store Client, name string) Queue[T] { return Queue[T]{store, name} }
+func New[T any](store Store, name string) Queue[T] { return Queue[T]{store, name} }
 
 // Store returns the store passed to [New], for settling claimed messages.
-func (q Queue[T]) Store() Client { return q.store }
+func (q Queue[T]) Store() Store { return q.store }
 
 // Name returns the name of the queue.
 func (q Queue[T]) Name() string { return q.name }
@@ -46,42 +46,56 @@ type EnqueueOptions struct {
 	Headers   map[string]string
 }
 
-// Enqueue adds one value; see [Producer]. It returns ErrInvalidPayload if the
-// value cannot be encoded.
+// Enqueue adds one value; see [Store.Enqueue]. It returns ErrInvalidPayload if
+// the value cannot be encoded.
 func (q Queue[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enqueued, error) {
-	m, err := q.Message(value, o)
-	if err != nil {
-		return Enqueued{}, err
-	}
-	return q.store.Enqueue(ctx, q.name, m)
+	return q.store.Enqueue(ctx, q.name, q.Message(value, o))
 }
 
-// EnqueueBatch adds all the values or none, with generated IDs; see [Producer].
-func (q Queue[T]) EnqueueBatch(ctx context.Context, values []T) ([]Enqueued, error) {
+// EnqueueBatch adds all the values or none; see [Store.EnqueueBatch]. o applies
+// to each of them, so its ID and Unique are normally empty. To give each value
+// its own options, pass one [Queue.Change] for each to [Store.Update].
+func (q Queue[T]) EnqueueBatch(ctx context.Context, values []T, o EnqueueOptions) ([]Enqueued, error) {
 	ms := make([]Message, len(values))
-	var refused []Refusal
 	for i, v := range values {
-		var err error
-		if ms[i], err = q.Message(v, EnqueueOptions{}); err != nil {
-			refused = append(refused, Refusal{Index: i, Err: err})
-		}
-	}
-	if refused != nil {
-		return nil, &BatchError{Refused: refused}
+		ms[i] = q.Message(v, o)
 	}
 	return q.store.EnqueueBatch(ctx, q.name, ms)
 }
 
-// Message encodes a value for use in a batch or an Update.
-func (q Queue[T]) Message(value T, o EnqueueOptions) (Message, error) {
+// SetPeriodic enqueues value on the schedule p; see [Store.SetPeriodic]. It sets
+// p.Queue and the payload of p.Message.
+func (q Queue[T]) SetPeriodic(ctx context.Context, value T, p Periodic) (next time.Time, err error) {
+	m := q.Message(value, EnqueueOptions{})
+	p.Queue, p.Message.Payload, p.Message.Err = q.name, m.Payload, m.Err
+	return q.store.SetPeriodic(ctx, p)
+}
+
+// Change returns an enqueue of value that is committed together with something
+// else: an ack ([Delivery.OnAck]), other changes ([Store.Update]) or an
+// application's SQLite transaction (EnqueueTx). It writes nothing itself.
+func (q Queue[T]) Change(value T, o EnqueueOptions) EnqueueChange {
+	return EnqueueChange{Queue: q.name, Message: q.Message(value, o)}
+}
+
+// Flow returns a flow in which value runs after the children, which may belong
+// to queues of other types. It writes nothing itself: pass the root to
+// [Store.EnqueueFlow], [Store.Update] or [Delivery.OnAck].
+func (q Queue[T]) Flow(value T, o EnqueueOptions, children ...Flow) Flow {
+	return Flow{Queue: q.name, Message: q.Message(value, o), Children: children}
+}
+
+// Message encodes value. If that fails, Message.Err wraps ErrInvalidPayload and
+// the call that receives the message returns it.
+func (q Queue[T]) Message(value T, o EnqueueOptions) Message {
 	payload, err := encode(value)
 	if err != nil {
-		return Message{}, fmt.Errorf("%w: %w", ErrInvalidPayload, err)
+		return Message{Err: fmt.Errorf("%w: %w", ErrInvalidPayload, err)}
 	}
 	return Message{
 		ID: o.ID, Payload: payload, Key: o.Key, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists,
 		Unique: o.Unique, UniqueFor: o.UniqueFor, Priority: o.Priority, Retention: o.Retention, Kind: o.Kind, Headers: o.Headers,
-	}, nil
+	}
 }
 
 func encode(value any) ([]byte, error) {
@@ -104,40 +118,8 @@ type Received[T any] struct {
 	Value T
 }
 
-// A Batch is the result of a typed claim. All lists are empty if nothing is due.
-type Batch[T any] struct {
-	Received []Received[T]
-	Damaged  []*DamagedError // as in Claimed
-
-	// Undecodable lists messages whose payload is not a valid T. Each has been
-	// failed with its payload intact, unless Unfailed is set.
-	Undecodable []*DecodeError
-}
-
-// Claim leases and decodes messages; see [Claimer]. It fails a message that
-// does not decode, because retrying would not help.
-func (q Queue[T]) Claim(ctx context.Context, o ClaimOptions) (Batch[T], error) {
-	claimed, err := q.store.Claim(ctx, q.name, o)
-	if err != nil {
-		return Batch[T]{}, err
-	}
-	b := Batch[T]{Damaged: claimed.Damaged}
-	for _, d := range claimed.Deliveries {
-		value, err := q.Decode(d)
-		if err == nil {
-			b.Received = append(b.Received, Received[T]{d, d.Receipt.ID, value})
-			continue
-		}
-		fault := err.(*DecodeError)
-		// Record the failure even if the caller's context has ended.
-		returned, err := q.store.Retry(context.WithoutCancel(ctx), d.Receipt, RetryOptions{MaxFailures: 1, Cause: fault.Error()})
-		fault.FailedName, fault.Unfailed = returned.FailedName, err
-		b.Undecodable = append(b.Undecodable, fault)
-	}
-	return b, nil
-}
-
-// Decode decodes a delivery's payload, or returns a *DecodeError.
+// Decode decodes the payload of a delivery from [Store.Claim]. If that is not a
+// valid T, the error wraps ErrInvalidPayload and the error of encoding/json.
 func (q Queue[T]) Decode(d Delivery) (T, error) {
 	var value T
 	if raw, ok := any(&value).(*json.RawMessage); ok {
@@ -145,23 +127,23 @@ func (q Queue[T]) Decode(d Delivery) (T, error) {
 		return value, nil
 	}
 	if err := json.Unmarshal(d.Payload, &value); err != nil {
-		return value, &DecodeError{Receipt: d.Receipt, Type: reflect.TypeFor[T]().String(), Err: err}
+		return value, &decodeError{d.Receipt, reflect.TypeFor[T](), err}
 	}
 	return value, nil
 }
 
-// A DecodeError reports a payload that does not match the type of its [Queue].
-type DecodeError struct {
-	Receipt    Receipt
-	Type       string // the Go type
-	FailedName string // set if the message was failed
-	Unfailed   error  // the error from trying to fail the message, if any
-	Err        error  // from encoding/json
+// A decodeError reports a payload that does not match the type of its [Queue].
+type decodeError struct {
+	receipt Receipt
+	want    reflect.Type
+	err     error // from encoding/json
 }
 
-func (e *DecodeError) Error() string {
-	return fmt.Sprintf("%s/%s: cannot decode the payload as %s: %s", e.Receipt.Queue, e.Receipt.ID, e.Type, decodeReason(e.Err))
+func (e *decodeError) Error() string {
+	return fmt.Sprintf("%s/%s: cannot decode the payload as %s: %s", e.receipt.Queue, e.receipt.ID, e.want, decodeReason(e.err))
 }
+
+func (e *decodeError) Unwrap() []error { return []error{ErrInvalidPayload, e.err} }
 
 // decodeReason describes a decoding error without the parts of the payload that
 // encoding/json and time quote. Errors of other unmarshalers are unchanged.
@@ -180,5 +162,3 @@ func decodeReason(err error) string {
 	why, _, _ := strings.Cut(fmt.Sprint(err), ", trying to unmarshal ")
 	return why
 }
-
-func (e *DecodeError) Unwrap() error { return e.Err }

@@ -1,11 +1,12 @@
 package queue_test
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +28,7 @@ func typedStore(t *testing.T) *memory.Store {
 }
 
 // typedPayload returns the stored payload.
-func typedPayload(t *testing.T, s queue.Inspector, id string) string {
+func typedPayload(t *testing.T, s queue.Store, id string) string {
 	t.Helper()
 	es, err := s.Show(t.Context(), "mail", id)
 	if err != nil || len(es) != 1 {
@@ -59,58 +60,63 @@ func TestTypedValues(t *testing.T) {
 	if e, err := q.Enqueue(ctx, want, queue.EnqueueOptions{ID: "a", IfExists: queue.Keep}); err != nil || !e.Kept {
 		t.Errorf("enqueued with keep: %+v, %v", e, err)
 	}
-	b, err := q.Claim(ctx, queue.ClaimOptions{Max: 5, Label: "w"})
-	if err != nil || len(b.Received) != 1 || len(b.Undecodable)+len(b.Damaged) != 0 {
-		t.Fatalf("claimed %+v, %v", b, err)
+	if got := claimValues(t, q); !slices.Equal(got, []typedMail{want}) {
+		t.Errorf("received %+v", got)
 	}
-	if r := b.Received[0]; r.Value != want || r.ID != "a" || r.Key != "k" || r.Receipt.Generation != e.Generation || r.Attempt() != 1 {
-		t.Errorf("received %+v", r)
+}
+
+// claimValues claims, decodes and acks all ready messages.
+func claimValues[T any](t *testing.T, q queue.Queue[T]) (values []T) {
+	t.Helper()
+	claimed, err := q.Store().Claim(t.Context(), q.Name(), queue.ClaimOptions{Max: 100})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if err := q.Store().Ack(ctx, b.Received[0].Receipt); err != nil {
-		t.Error(err)
+	for _, d := range claimed.Deliveries {
+		value, err := q.Decode(d)
+		if err := errors.Join(err, q.Store().Ack(t.Context(), d.Receipt)); err != nil {
+			t.Fatal(err)
+		}
+		values = append(values, value)
 	}
-	if b, err := q.Claim(ctx, queue.ClaimOptions{}); err != nil || len(b.Received)+len(b.Undecodable)+len(b.Damaged) != 0 {
-		t.Errorf("claimed %+v, %v of an empty queue", b, err)
-	}
+	return values
 }
 
 func TestTypedBatch(t *testing.T) {
 	ctx := t.Context()
 	q := queue.New[float64](typedStore(t), "mail")
-	es, err := q.EnqueueBatch(ctx, []float64{3, 1, 2})
+	es, err := q.EnqueueBatch(ctx, []float64{3, 1, 2}, queue.EnqueueOptions{})
 	if err != nil || len(es) != 3 || es[0].Revision != es[2].Revision {
 		t.Fatalf("enqueued %+v, %v", es, err)
 	}
-	_, err = q.EnqueueBatch(ctx, []float64{4, math.NaN(), 5, math.Inf(1)})
+	_, err = q.EnqueueBatch(ctx, []float64{4, math.NaN(), 5, math.Inf(1)}, queue.EnqueueOptions{})
 	var refused *queue.BatchError
 	if !errors.As(err, &refused) || len(refused.Refused) != 2 || refused.Refused[0].Index != 1 || refused.Refused[1].Index != 3 ||
 		!errors.Is(err, queue.ErrInvalidPayload) {
 		t.Errorf("a batch that does not encode: %v", err)
 	}
-	b, err := q.Claim(ctx, queue.ClaimOptions{Max: 10})
-	if err != nil || len(b.Received) != 3 {
-		t.Fatalf("claimed %+v, %v", b, err)
-	}
-	for i, want := range []float64{3, 1, 2} {
-		if got := b.Received[i].Value; got != want {
-			t.Errorf("value %d is %v, want %v", i, got, want)
-		}
+	if got := claimValues(t, q); !slices.Equal(got, []float64{3, 1, 2}) {
+		t.Errorf("received %v", got)
 	}
 }
 
-func TestTypedRefusals(t *testing.T) {
-	ctx := t.Context()
-	s := typedStore(t)
-	_, err := queue.New[func()](s, "mail").Enqueue(ctx, func() {}, queue.EnqueueOptions{})
-	var unsupported *json.UnsupportedTypeError
-	if !errors.Is(err, queue.ErrInvalidPayload) || !errors.As(err, &unsupported) {
-		t.Errorf("a func: %v", err)
+func TestValueThatCannotBeEncodedIsRefusedByEveryCall(t *testing.T) {
+	ctx, s := t.Context(), typedStore(t)
+	q, o := queue.New[any](s, "mail"), queue.EnqueueOptions{}
+	bad := func() {}
+	errOf := func(_ any, err error) error { return err }
+	for call, err := range map[string]error{
+		"Enqueue":     errOf(q.Enqueue(ctx, bad, o)),
+		"Update":      errOf(s.Update(ctx, q.Change(1, o), q.Change(bad, o))),
+		"EnqueueFlow": errOf(s.EnqueueFlow(ctx, q.Flow(1, o, q.Flow(bad, o)))),
+		"SetPeriodic": errOf(q.SetPeriodic(ctx, bad, queue.Periodic{Name: "tick", Every: time.Hour})),
+	} {
+		if _, ok := errors.AsType[*json.UnsupportedTypeError](err); !ok || !errors.Is(err, queue.ErrInvalidPayload) {
+			t.Errorf("%s: got %v, want ErrInvalidPayload and its cause", call, err)
+		}
 	}
-	if _, err := queue.New[int](s, "mail/ack").Enqueue(ctx, 1, queue.EnqueueOptions{}); !errors.Is(err, queue.ErrInvalidName) {
-		t.Errorf("a reserved name: %v", err)
-	}
-	if _, err := queue.New[int](s, "mail/ack").Claim(ctx, queue.ClaimOptions{}); !errors.Is(err, queue.ErrInvalidName) {
-		t.Errorf("a reserved name: %v", err)
+	if got := claimValues(t, q); got != nil {
+		t.Errorf("enqueued %v", got)
 	}
 }
 
@@ -127,15 +133,8 @@ func TestTypedRawMessage(t *testing.T) {
 		if got := typedPayload(t, s, "a"); got != raw {
 			t.Errorf("the payload is %q, want %q", got, raw)
 		}
-		b, err := q.Claim(ctx, queue.ClaimOptions{})
-		if err != nil || len(b.Received) != 1 {
-			t.Fatalf("claimed %+v, %v", b, err)
-		}
-		if got := string(b.Received[0].Value); got != raw {
+		if got := claimValues(t, q); len(got) != 1 || string(got[0]) != raw {
 			t.Errorf("received %q, want %q", got, raw)
-		}
-		if err := q.Store().Ack(ctx, b.Received[0].Receipt); err != nil {
-			t.Fatal(err)
 		}
 	}
 	for _, raw := range []string{"", "{", "1 2"} {
@@ -145,120 +144,24 @@ func TestTypedRawMessage(t *testing.T) {
 	}
 }
 
-// An undecodable message fails without affecting the rest of the claim.
-func TestTypedUndecodable(t *testing.T) {
-	ctx := t.Context()
-	s := typedStore(t)
-	bad := ` {"to": 42} `
-	put := func(id, payload string) queue.Enqueued {
-		t.Helper()
-		e, err := s.Enqueue(ctx, "mail", queue.Message{ID: id, Payload: []byte(payload)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return e
-	}
-	put("bad", bad)
-	taken, err := s.Load(ctx, "mail", "bad", queue.LoadOptions{})
-	if err != nil {
+func TestTypedFlowAndSchedule(t *testing.T) {
+	ctx, s := t.Context(), typedStore(t)
+	mail, sizes := queue.New[typedMail](s, "mail"), queue.New[int](s, "sizes")
+	var o queue.EnqueueOptions
+	if _, err := s.EnqueueFlow(ctx, mail.Flow(typedMail{To: "x"}, o, sizes.Flow(1, o), sizes.Flow(2, o))); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Fail(ctx, taken.Receipt, queue.FailOptions{Cause: "before"}); err != nil {
+	got := fmt.Sprint(claimValues(t, mail), claimValues(t, sizes), claimValues(t, mail))
+	if want := "[] [1 2] [{x 0}]"; got != want {
+		t.Errorf("received %s, want %s", got, want)
+	}
+
+	if _, err := sizes.SetPeriodic(ctx, 7, queue.Periodic{Name: "tick", Every: time.Hour, Message: queue.Message{Kind: "k"}}); err != nil {
 		t.Fatal(err)
 	}
-	e := put("bad", bad) // its failed name is taken
-	put("good", `{"to":"x"}`)
-	put("worse", `{"to":1e400}`)
-
-	q := queue.New[typedMail](s, "mail")
-	b, err := q.Claim(ctx, queue.ClaimOptions{Max: 5})
-	if err != nil || len(b.Received) != 1 || b.Received[0].Value.To != "x" || len(b.Undecodable) != 2 {
-		t.Fatalf("claimed %+v, %v", b, err)
-	}
-	fault := b.Undecodable[0]
-	var mismatch *json.UnmarshalTypeError
-	if fault.FailedName != "bad~"+e.Generation || fault.Unfailed != nil || fault.Receipt.ID != "bad" ||
-		!strings.HasSuffix(fault.Type, "typedMail") || !errors.As(fault, &mismatch) || mismatch.Field != "to" {
-		t.Errorf("the fault is %+v", fault)
-	}
-	if b.Undecodable[1].FailedName != "worse" {
-		t.Errorf("the second fault is %+v", b.Undecodable[1])
-	}
-	kept, err := s.ShowFailed(ctx, fault.FailedName, queue.FailedFilter{})
-	if err != nil || string(kept.Payload) != bad || kept.LastError != fault.Error() || kept.Attempts != 1 {
-		t.Errorf("the failed message is %+v, %v", kept, err)
-	}
-	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"mail"}})
-	if g := st.Queues["mail"]; err != nil || g.Processing != 1 || g.Pending != 0 || g.Failed != 3 || g.Counters.Retried != 0 {
-		t.Errorf("the status is %+v, %v", g, err)
-	}
-}
-
-// typedBusy lets a test interfere right after a claim.
-type typedBusy struct {
-	queue.Store
-	claimed func(c queue.Claimed)
-}
-
-func (s typedBusy) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {
-	c, err := s.Store.Claim(ctx, name, o)
-	s.claimed(c)
-	return c, err
-}
-
-func TestTypedUndecodableLost(t *testing.T) {
-	s := typedStore(t)
-	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte("[]")}); err != nil {
-		t.Fatal(err)
-	}
-	busy := typedBusy{s, func(c queue.Claimed) {
-		if err := s.Release(t.Context(), c.Deliveries[0].Receipt, queue.ReleaseOptions{}); err != nil {
-			t.Error(err)
-		}
-	}}
-	b, err := queue.New[int](busy, "mail").Claim(t.Context(), queue.ClaimOptions{})
-	if err != nil || len(b.Undecodable) != 1 {
-		t.Fatalf("claimed %+v, %v", b, err)
-	}
-	if fault := b.Undecodable[0]; fault.FailedName != "" || !errors.Is(fault.Unfailed, queue.ErrStale) {
-		t.Errorf("the fault is %+v", fault)
-	}
-}
-
-// An undecodable message is failed even if the context ends after the claim.
-func TestTypedUndecodableCancelled(t *testing.T) {
-	s := typedStore(t)
-	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte("[]")}); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	busy := typedBusy{s, func(queue.Claimed) { cancel() }}
-	b, err := queue.New[int](busy, "mail").Claim(ctx, queue.ClaimOptions{})
-	if err != nil || len(b.Undecodable) != 1 || b.Undecodable[0].FailedName != "a" || b.Undecodable[0].Unfailed != nil {
-		t.Errorf("claimed %+v, %v", b, err)
-	}
-}
-
-func TestTypedInUpdate(t *testing.T) {
-	ctx := t.Context()
-	q := queue.New[typedMail](typedStore(t), "mail")
-	m, err := q.Message(typedMail{To: "x"}, queue.EnqueueOptions{ID: "a", Key: "k", IfExists: queue.Replace})
-	if err != nil || m.ID != "a" || m.Key != "k" || m.IfExists != queue.Replace || string(m.Payload) != `{"to":"x"}` {
-		t.Fatalf("message %+v, %v", m, err)
-	}
-	out, err := q.Store().Update(ctx, queue.EnqueueChange{Queue: q.Name(), Message: m}, queue.ClaimChange{Queue: q.Name()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	v, err := q.Decode(out[1].Claimed.Deliveries[0])
-	if err != nil || v.To != "x" {
-		t.Errorf("decoded %+v, %v", v, err)
-	}
-	_, err = queue.New[[]int](q.Store(), "mail").Decode(out[1].Claimed.Deliveries[0])
-	var fault *queue.DecodeError
-	if !errors.As(err, &fault) || fault.Receipt != out[1].Claimed.Deliveries[0].Receipt || fault.Type != "[]int" || fault.FailedName != "" ||
-		!strings.Contains(err.Error(), "mail/a") {
-		t.Errorf("decoded as []int: %v", err)
+	list, err := s.ListPeriodic(ctx, "sizes")
+	if err != nil || len(list) != 1 || string(list[0].Message.Payload) != "7" || list[0].Message.Kind != "k" {
+		t.Errorf("the schedules are %+v, %v", list, err)
 	}
 }
 
@@ -281,9 +184,19 @@ func TestDecodeErrorNamesTheDefectButNotTheValue(t *testing.T) {
 	}
 }
 
-func TestTypedDelay(t *testing.T) {
-	m, err := queue.New[int](nil, "mail").Message(1, queue.EnqueueOptions{Delay: time.Hour})
-	if err != nil || m.Delay != time.Hour {
-		t.Errorf("got %+v, %v, want a delay of 1h", m, err)
+func TestMessageHasEveryOption(t *testing.T) {
+	o := queue.EnqueueOptions{
+		ID: "a", Key: "b", NotBefore: time.Unix(1, 0), Delay: 2, IfExists: queue.Keep, Unique: "c",
+		UniqueFor: 3, Priority: 4, Retention: 5, Kind: "d", Headers: map[string]string{"e": "f"},
+	}
+	m := reflect.ValueOf(queue.New[int](nil, "mail").Message(1, o))
+	for field, got := range m.Fields() {
+		if field.Name == "Payload" || field.Name == "Err" {
+			continue
+		}
+		want := reflect.ValueOf(o).FieldByName(field.Name)
+		if !want.IsValid() || want.IsZero() || !reflect.DeepEqual(got.Interface(), want.Interface()) {
+			t.Errorf("%s is %v, want the option %v", field.Name, got, want)
+		}
 	}
 }

@@ -6,7 +6,9 @@ import (
 )
 
 // A Change is one step of an Update. Each type of change behaves like the
-// method of the same name and returns the same errors.
+// method of the same name and returns the same errors. A [Flow] is a change too.
+// A pointer to a change means the same as the change. [Queue.Change] and
+// [Queue.Flow] build changes from typed values.
 //
 // A change sees the effects of those before it, so an Update can claim a
 // message that it has just enqueued.
@@ -14,7 +16,7 @@ import (
 // Update is also the way to ack, retry or purge many messages in one commit.
 // One refused change rolls back all of them. For independent results, make
 // concurrent calls instead: the file engine merges those into one commit too.
-type Change interface{ change() }
+type Change interface{ change() Change }
 
 type (
 	// EnqueueChange is Store.Enqueue.
@@ -33,8 +35,6 @@ type (
 		Queue, ID string
 		Options   LoadOptions
 	}
-	// FlowChange is Store.EnqueueFlow.
-	FlowChange struct{ Flow Flow }
 	// CancelChange is Store.Cancel, except that a parent's descendants are
 	// cancelled by the next Reap.
 	CancelChange struct{ Ref Ref }
@@ -60,7 +60,7 @@ type (
 		Receipt Receipt
 		Lease   time.Duration
 
-		// Progress is a JSON value of at most [MaxProgressBytes] that reads show
+		// Progress is a JSON value of at most 1 KiB that reads show
 		// until this attempt ends. Empty: keep the previous one.
 		Progress []byte
 	}
@@ -79,12 +79,12 @@ type (
 		Receipt     Receipt
 		MaxExpiries uint64 // as in ReapOptions
 	}
-	// ReprocessChange is Store.Reprocess.
+	// ReprocessChange is Store.Reprocess for a name in the failed index.
 	ReprocessChange struct {
 		FailedName string
 		Options    ReprocessOptions
 	}
-	// PurgeChange is Store.Purge.
+	// PurgeChange is Store.Purge for a name in the failed index.
 	PurgeChange struct {
 		FailedName string
 		Options    PurgeOptions
@@ -97,22 +97,22 @@ type (
 	}
 )
 
-func (EnqueueChange) change()        {}
-func (FlowChange) change()           {}
-func (CancelChange) change()         {}
-func (RunNowChange) change()         {}
-func (ClaimChange) change()          {}
-func (LoadChange) change()           {}
-func (AckChange) change()            {}
-func (ReleaseChange) change()        {}
-func (RetryChange) change()          {}
-func (ExtendChange) change()         {}
-func (FailChange) change()           {}
-func (ReplacePayloadChange) change() {}
-func (ReapChange) change()           {}
-func (ReprocessChange) change()      {}
-func (PurgeChange) change()          {}
-func (CursorChange) change()         {}
+func (c EnqueueChange) change() Change        { return c }
+func (c Flow) change() Change                 { return c }
+func (c CancelChange) change() Change         { return c }
+func (c RunNowChange) change() Change         { return c }
+func (c ClaimChange) change() Change          { return c }
+func (c LoadChange) change() Change           { return c }
+func (c AckChange) change() Change            { return c }
+func (c ReleaseChange) change() Change        { return c }
+func (c RetryChange) change() Change          { return c }
+func (c ExtendChange) change() Change         { return c }
+func (c FailChange) change() Change           { return c }
+func (c ReplacePayloadChange) change() Change { return c }
+func (c ReapChange) change() Change           { return c }
+func (c ReprocessChange) change() Change      { return c }
+func (c PurgeChange) change() Change          { return c }
+func (c CursorChange) change() Change         { return c }
 
 // Applied is the result of one Change.
 type Applied struct {
@@ -121,7 +121,7 @@ type Applied struct {
 	Returned Returned   // RetryChange and ReapChange; for a ReleaseChange, only Cancelled
 	Deadline time.Time  // ExtendChange; zero: no deadline
 	Failed   string     // FailChange: the failed name
-	Flow     []Enqueued // FlowChange
+	Flow     []Enqueued // Flow
 
 	// Cancelling reports, for a CancelChange or ExtendChange, that the message is
 	// cancelled but still processing.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -98,10 +99,10 @@ func contents(t testing.TB, s *holdfast.Store) []string {
 			}
 		}
 	}
-	page, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: queue.MaxClaim})
+	page, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: rules.MaxClaim})
 	mustDo(t, err)
 	for _, e := range page.Entries {
-		shown, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{})
+		shown, err := s.LookupFailed(ctx, e.FailedName, queue.FailedFilter{})
 		mustDo(t, err)
 		line(shown)
 	}

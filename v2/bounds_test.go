@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -24,7 +26,7 @@ import (
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 	t.Parallel()
 	d, s := storetest.OnSmallDisk(t, 420)
-	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 420, Label: strings.Repeat("w", queue.MaxNameBytes)})
+	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 420, Label: strings.Repeat("w", rules.MaxNameBytes)})
 	mustDo(t, err)
 	idle, err := holdfast.Open(t.Context(), simDir, storetest.SimOptions(d.Process()))
 	mustDo(t, err)
@@ -79,7 +81,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 	if err != nil || len(c.Damaged) != 1 {
 		t.Errorf("claim: %+v, %v", c, err)
 	}
-	if err := s.Purge(t.Context(), "a", queue.PurgeOptions{}); err != nil {
+	if err := byname.Purge(t.Context(), s, "a", queue.PurgeOptions{}); err != nil {
 		t.Error(err)
 	}
 }

@@ -127,7 +127,7 @@ func (s *Store) Collect(ctx context.Context, o CollectOptions) (CollectReport, e
 	return CollectReport(r), disk.IndexError(err)
 }
 
-// CollectGarbage implements queue.Collector. It calls [Store.Collect] with the
+// CollectGarbage implements queue.Store. It calls [Store.Collect] with the
 // default options and returns the report's FreedBytes.
 func (s *Store) CollectGarbage(ctx context.Context) (freed int64, err error) {
 	r, err := s.Collect(ctx, CollectOptions{})

@@ -12,7 +12,7 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// WaitGarbage implements queue.Collector. Only a commit makes garbage, so it
+// WaitGarbage implements queue.Store. Only a commit makes garbage, so it
 // never returns nil unless there was one since this handle's last complete
 // collection. It then returns in two cases:
 //

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -120,7 +121,7 @@ func (c *healthCheck) addLock(ctx context.Context, report *core.Report) error {
 func (c *healthCheck) needsRecovery(dead Owner) queue.Finding {
 	s := c.store
 	f := queue.Finding{
-		Code: queue.FindingNeedsRecovery, Severity: queue.Outage, Since: dead.Since,
+		Code: diag.FindingNeedsRecovery, Severity: queue.Outage, Since: dead.Since,
 		Detail: (&StaleLockError{Owner: dead}).Reason(),
 		Remedy: "run holdfast recover; to recover unattended in future, run holdfast set on_dead_owner=recover",
 	}
@@ -134,7 +135,7 @@ func (c *healthCheck) needsRecovery(dead Owner) queue.Finding {
 }
 
 func (c *healthCheck) stuckLock(state disk.LockState) (f queue.Finding, stuck bool) {
-	f = queue.Finding{Code: queue.FindingStuckLock, Severity: queue.Outage}
+	f = queue.Finding{Code: diag.FindingStuckLock, Severity: queue.Outage}
 	file := disk.LockFile
 	switch owner := state.Owner; {
 	case state.Blocker == disk.NoBlocker:

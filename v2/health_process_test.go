@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -44,7 +45,7 @@ func TestHealthOfStoppedProcess(t *testing.T) {
 	writer := reexec.Start(t, "stop in a commit", dir)
 	writer.Line(t)
 	before := storetest.TreeOf(t, dir)
-	wantOnly := func(code queue.FindingCode) {
+	wantOnly := func(code string) {
 		t.Helper()
 		h, err := s.Health(t.Context(), queue.HealthOptions{})
 		if err != nil || len(h.Findings) != 1 || h.Findings[0].Code != code {
@@ -53,8 +54,8 @@ func TestHealthOfStoppedProcess(t *testing.T) {
 		wantMentions(t, h.Findings[0].Detail, fmt.Sprint("pid ", writer.Cmd.Process.Pid))
 		storetest.Unchanged(t, dir, before)
 	}
-	wantOnly(queue.FindingStuckLock)
+	wantOnly(diag.FindingStuckLock)
 	writer.Kill(t)
-	wantOnly(queue.FindingNeedsRecovery)
+	wantOnly(diag.FindingNeedsRecovery)
 	mustDo(t, second(s.Recover(t.Context())))
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -59,7 +60,7 @@ func TestHealthNamesStoppedWriter(t *testing.T) {
 				for _, s := range []*holdfast.Store{sc.Store, reader} {
 					h, err := s.Health(t.Context(), queue.HealthOptions{})
 					mustDo(t, err)
-					if f := h.Findings[0]; f.Code != queue.FindingStuckLock || f.Since.IsZero() {
+					if f := h.Findings[0]; f.Code != diag.FindingStuckLock || f.Since.IsZero() {
 						t.Errorf("got %+v", f)
 					}
 				}

@@ -18,6 +18,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -271,7 +272,7 @@ func TestReapAfterKill(t *testing.T) {
 	for i, line := range lines {
 		old, err := queue.ParseReceipt(line)
 		mustDo(t, err)
-		if b := back[i]; b.Cause != queue.ByWorkerDeath || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
+		if b := back[i]; b.Cause != diag.ByWorkerDeath || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
 			t.Errorf("reaped %+v, want attempt %d of %s because its holder died", b, old.Attempt, old.ID)
 		}
 	}

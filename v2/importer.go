@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -64,7 +65,7 @@ func (x ImportedState) String() string {
 // both claimed and pending, the claimed message is delivered first.
 type Imported struct {
 	// ID is required, because Add uses it to recognize repeats. It also becomes
-	// the name of a failed message. See [queue.CheckID].
+	// the name of a failed message. See [rules.CheckID].
 	ID string
 
 	Payload []byte // one JSON value, validated as by Enqueue
@@ -105,7 +106,7 @@ type Import struct {
 // another open import, queue.ErrInvalid if t belongs to another queue, and
 // queue.ErrFull if the disk is full.
 func (s *Store) OpenImport(ctx context.Context, queueName string, t ImportToken) (*Import, error) {
-	if err := queue.CheckQueue(queueName); err != nil {
+	if err := rules.CheckQueue(queueName); err != nil {
 		return nil, err
 	}
 	if disk.Token(t).IsZero() {
@@ -214,7 +215,7 @@ func (s *Store) validateImported(messages []Imported) (ms []core.Imported, sizes
 }
 
 func (s *Store) checkImported(m Imported) error {
-	if err := queue.CheckID(m.ID); err != nil {
+	if err := rules.CheckID(m.ID); err != nil {
 		return err
 	}
 	if m.State < ImportedPending || m.State > ImportedFailed {
@@ -223,7 +224,7 @@ func (s *Store) checkImported(m Imported) error {
 	if millis := m.Time.UnixMilli(); !m.Time.IsZero() && (millis < 0 || millis > core.MaxMillis) {
 		return fmt.Errorf("%s: Time must be in the years 1970 to 9999: %w", m.ID, queue.ErrInvalid)
 	}
-	if err := queue.CheckPayload(m.Payload, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth); err != nil {
+	if err := rules.CheckPayload(m.Payload, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth); err != nil {
 		return fmt.Errorf("%s: %w", m.ID, err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -214,7 +215,7 @@ func TestWaitOutcomeReadOnlyAndStale(t *testing.T) {
 // reserve they take, the queue drains as they expire.
 func TestDrainWithResultsOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	for size, n := range storetest.Sized(map[int]int{queue.MaxInlineBytes: 100}, map[int]int{queue.MaxInlineBytes: 100, 1 << 10: 2000, 2000: 600}) {
+	for size, n := range storetest.Sized(map[int]int{rules.MaxInlineBytes: 100}, map[int]int{rules.MaxInlineBytes: 100, 1 << 10: 2000, 2000: 600}) {
 		d := storetest.NewDisk()
 		ctx, clock, o := t.Context(), &manualClock{storetest.SimClock.At}, storetest.SimOptions(d.Process())
 		storetest.Seams(o).Clock, storetest.Seams(o).MinReserve = clock, disk.MinReserveFile

@@ -5,15 +5,15 @@ package holdfast
 import (
 	"time"
 
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/seam"
 )
 
 // Defaults of Options.
 const (
-	DefaultMaxPayloadBytes = queue.DefaultMaxPayloadBytes
-	DefaultMaxPayloadDepth = queue.DefaultMaxPayloadDepth
+	DefaultMaxPayloadBytes = rules.DefaultMaxPayloadBytes
+	DefaultMaxPayloadDepth = rules.DefaultMaxPayloadDepth
 	DefaultMinFreeBytes    = 8 << 20
 )
 

@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -35,7 +36,7 @@ type PayloadReader struct {
 // missing. Close the reader to release its descriptor, which also keeps the
 // disk space of a collected payload allocated.
 func (s *Store) OpenPayload(ctx context.Context, r queue.Receipt) (*PayloadReader, error) {
-	if err := r.Check(); err != nil {
+	if err := rules.CheckReceipt(r); err != nil {
 		return nil, err
 	}
 	var out *PayloadReader

@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -36,7 +37,7 @@ var readCalls = []struct {
 		return second(s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}))
 	}},
 	{"show failed", func(ctx context.Context, s *holdfast.Store) error {
-		return second(s.ShowFailed(ctx, "a", queue.FailedFilter{}))
+		return second(s.LookupFailed(ctx, "a", queue.FailedFilter{}))
 	}},
 	{"settings", func(ctx context.Context, s *holdfast.Store) error { return second(s.Settings(ctx)) }},
 	{"imports", func(ctx context.Context, s *holdfast.Store) error { return second(s.Imports(ctx)) }},
@@ -75,7 +76,9 @@ var writeCalls = []struct {
 	{"clear", func(ctx context.Context, s *holdfast.Store) error {
 		return second(s.Clear(ctx, "mail", queue.ClearOptions{}))
 	}},
-	{"purge", func(ctx context.Context, s *holdfast.Store) error { return s.Purge(ctx, "a", queue.PurgeOptions{}) }},
+	{"purge", func(ctx context.Context, s *holdfast.Store) error {
+		return byname.Purge(ctx, s, "a", queue.PurgeOptions{})
+	}},
 	{"set", func(ctx context.Context, s *holdfast.Store) error {
 		return s.Set(ctx, holdfast.Settings{OnDeadOwner: holdfast.AutoRecover})
 	}},

@@ -49,10 +49,7 @@ type Store struct {
 	pressure pressure // decides when WaitGarbage returns
 }
 
-var (
-	_ queue.Store    = (*Store)(nil)
-	_ queue.Resolver = (*Store)(nil)
-)
+var _ queue.Store = (*Store)(nil)
 
 // newStore returns a handle that is not attached to its files yet.
 func newStore(dir string, o *Options, readOnly bool) (*Store, error) {

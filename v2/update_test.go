@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -105,7 +106,7 @@ func TestUpdateUncertain(t *testing.T) {
 		t.Fatalf("resolve: %v, %v", yes, err)
 	}
 	loaded := u.Applied[0].Claimed.Deliveries
-	if len(loaded) != 1 || loaded[0].Receipt.ID != "m005" || u.Applied[2].Returned.Cause != queue.ByOperator || u.Applied[5].Returned.FailedName != "m004" {
+	if len(loaded) != 1 || loaded[0].Receipt.ID != "m005" || u.Applied[2].Returned.Cause != diag.ByOperator || u.Applied[5].Returned.FailedName != "m004" {
 		t.Errorf("outcomes %+v", u.Applied)
 	}
 	mustDo(t, s.Ack(t.Context(), loaded[0].Receipt), s.Release(t.Context(), d[2].Receipt, queue.ReleaseOptions{}))
@@ -137,5 +138,5 @@ func TestUpdateLoadsBadPayload(t *testing.T) {
 	if err != nil || len(out[0].Claimed.Damaged) != 1 {
 		t.Fatalf("got %+v, %v; want one damaged message", out, err)
 	}
-	mustDo(t, second(s.ShowFailed(ctx, "b", queue.FailedFilter{})))
+	mustDo(t, second(s.LookupFailed(ctx, "b", queue.FailedFilter{})))
 }

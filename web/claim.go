@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -99,7 +100,7 @@ func (s *Server) waitDue(ctx context.Context, name string) error {
 // claimNow reaps expired leases and then claims. If all workers are HTTP
 // clients, nothing else would reap, which also deletes expired outcomes.
 func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions) (claimedLine, error) {
-	if err := queue.CheckQueue(name); err != nil {
+	if err := rules.CheckQueue(name); err != nil {
 		return claimedLine{}, err
 	}
 	_, err := s.Store.Reap(ctx, queue.ReapOptions{Queues: []string{name}})

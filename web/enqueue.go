@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -37,7 +38,7 @@ type enqueueBatchOut struct {
 }
 
 func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBatchOut, error) {
-	if err := checkRange("the number of messages", len(in.Messages), 1, queue.MaxUpdate); err != nil {
+	if err := checkRange("the number of messages", len(in.Messages), 1, rules.MaxUpdate); err != nil {
 		return enqueueBatchOut{}, err
 	}
 	ms := make([]queue.Message, len(in.Messages))

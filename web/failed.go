@@ -26,8 +26,8 @@ type failedIn struct {
 }
 
 // entry returns the failed message without its payload, or ErrNotFailed.
-func (in failedIn) entry(ctx context.Context, s queue.Inspector) (queue.Entry, error) {
-	e, err := s.ShowFailed(ctx, in.Name, queue.FailedFilter{Namespace: in.Namespace})
+func (in failedIn) entry(ctx context.Context, s queue.Store) (queue.Entry, error) {
+	e, err := s.LookupFailed(ctx, in.Name, queue.FailedFilter{Namespace: in.Namespace})
 	if err == nil && (in.Generation != "" && in.Generation != e.Generation || in.Attempts != nil && *in.Attempts != e.Attempts) {
 		err = fmt.Errorf("%q has failed again since it was listed: %w", in.Name, queue.ErrNotFailed)
 	}

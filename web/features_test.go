@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/rules"
 )
 
 // expect sends a POST, or a GET if body is empty, and checks for a successful
@@ -158,7 +158,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"enqueue", `{"queue":"q","payload":1,"headers":{"a":"1","a":"2"}}`, "", "headers must be"},
 		{"enqueue-batch", `{"queue":"q","messages":[{"payload":1,"priority":-1}]}`, "priority", "priority is -1"},
 		{"enqueue-flow", `{"queue":"q","payload":1,"children":[{}]}`, "", "children[0]: the field payload"},
-		{"enqueue-flow", nested(queue.MaxFlowDepth + 1), "", "16 levels"},
+		{"enqueue-flow", nested(rules.MaxFlowDepth + 1), "", "16 levels"},
 		{"set-periodic", `{"queue":"q","name":"n","cron":"0 0 30 2 *","zone":"UTC","message":{"payload":1}}`, "cron", "cron "},
 		{"set-periodic", `{"queue":"q","name":"n","message":{"unique":"u"}}`, "", `message: unknown field "unique"`},
 	} {
@@ -168,7 +168,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		}
 	}
 	s.expect("status", "", `"revision":0`)
-	s.expect("enqueue-flow", nested(queue.MaxFlowDepth))
+	s.expect("enqueue-flow", nested(rules.MaxFlowDepth))
 }
 
 func TestUniqueWhileLive(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
 )
@@ -68,7 +69,7 @@ func (s *Server) runCheck(c *healthCheck) {
 
 func noAnswer(err error) queue.Health {
 	return queue.Health{Findings: []queue.Finding{{
-		Code: queue.FindingUnavailable, Severity: queue.Outage,
+		Code: diag.FindingUnavailable, Severity: queue.Outage,
 		Detail: "the health check did not finish: " + err.Error(),
 		Remedy: "check the store's disk or server, and run holdfast health",
 	}}}

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/web/internal/metrics"
@@ -147,7 +148,7 @@ func TestFindingMetricsAreBounded(t *testing.T) {
 	s := newFixture(t)
 	var findings []queue.Finding
 	for i := range metrics.MaxFindings + 1 {
-		findings = append(findings, queue.Finding{Code: queue.FindingUnclaimed, Severity: queue.Warning, Queue: fmt.Sprint("q", i)})
+		findings = append(findings, queue.Finding{Code: diag.FindingUnclaimed, Severity: queue.Warning, Queue: fmt.Sprint("q", i)})
 	}
 	s.report(findings...)
 	if n := strings.Count(s.scrape(), "\nholdfast_health_finding{"); n != metrics.MaxFindings {

@@ -66,7 +66,7 @@ type childrenOut struct {
 }
 
 // children reads all of a parent's children to count their states.
-// queue.MaxFlowMessages bounds that work.
+// rules.MaxFlowMessages bounds that work.
 func children(ctx context.Context, s *Server, in childrenIn) (out childrenOut, err error) {
 	from, err := strconv.Atoi(cmp.Or(in.After, "0"))
 	if err != nil || from < 0 {

@@ -25,8 +25,6 @@ import (
 // A Store is what the server needs of an open store.
 type Store interface {
 	queue.Store
-	queue.Resolver
-	ID() string
 }
 
 // A fileStore is a Store that also reports the details of the file engine.
@@ -58,7 +56,7 @@ type Config struct {
 	StoreFlags string
 
 	// MaxWait is passed to the store's Health method. Zero means
-	// queue.DefaultMaxWait.
+	// rules.DefaultMaxWait.
 	MaxWait time.Duration
 
 	// MetricsOpen lets /metrics be read without the token.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/web/internal/metrics"
@@ -86,7 +87,7 @@ func history(_ context.Context, s *Server, in historyIn) (out timeline.Series, e
 		return out, badf("range must be hour or day")
 	}
 	if in.Queue != "" {
-		err = queue.CheckQueue(in.Queue)
+		err = rules.CheckQueue(in.Queue)
 	}
 	return ring.Series(in.Queue), err
 }

@@ -93,7 +93,7 @@ func TestPanicDuringRenewal(t *testing.T) {
 			}
 			return nil
 		})
-		s.pass(DefaultLease / 3)
+		s.pass(queue.DefaultLease / 3)
 		want(t, "events while the store is busy", s.seen(), []string{"panicked a"})
 		close(disk)
 		synctest.Wait()
@@ -120,9 +120,9 @@ func TestPayloadThatDoesNotDecode(t *testing.T) {
 		want(t, "events", s.seen(), []string{"acked good", "failed odd", "acked good-2", "draining"})
 		e := s.failed("odd")
 		want(t, "payload kept", string(e.Payload), odd)
-		var fault *queue.DecodeError
-		if err := s.event(EventFailed).Err; !errors.As(err, &fault) {
-			t.Fatalf("event's error %v, want a DecodeError", err)
+		fault := s.event(EventFailed).Err
+		if !errors.Is(fault, queue.ErrInvalidPayload) {
+			t.Fatalf("event's error %v, want ErrInvalidPayload", fault)
 		}
 		want(t, "cause", e.LastError, fault.Error())
 	})

@@ -2,10 +2,9 @@ package worker
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"time"
 
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/rules"
 )
 
 // RetryPolicy sets the delay and the number of retries.
@@ -29,26 +28,19 @@ type RetryPolicy struct {
 	MaxExpiries uint64
 }
 
-// DefaultDelay returns a random, positive delay under the zero [RetryPolicy]
-// for a message with the given queue.Delivery.Failures. It is for programs that
-// call Retry themselves.
-func DefaultDelay(failures uint64) time.Duration {
-	return max(time.Millisecond, rand.N(doubled(DefaultBase, DefaultMaxDelay, failures)+1))
-}
-
 func (p RetryPolicy) checked() (RetryPolicy, error) {
-	base := max(time.Millisecond, min(DefaultBase, cmp.Or(p.Max, DefaultBase)))
+	base := max(time.Millisecond, min(rules.DefaultBase, cmp.Or(p.Max, rules.DefaultBase)))
 	if err := atLeast("Retry.Base", &p.Base, base, time.Millisecond); err != nil {
 		return p, err
 	}
-	if err := atLeast("Retry.Max", &p.Max, max(DefaultMaxDelay, p.Base), p.Base); err != nil {
+	if err := atLeast("Retry.Max", &p.Max, max(rules.DefaultMaxDelay, p.Base), p.Base); err != nil {
 		return p, err
 	}
 	if p.MaxFailures == 0 {
-		p.MaxFailures = queue.DefaultMaxFailures
+		p.MaxFailures = rules.DefaultMaxFailures
 	}
 	if p.MaxExpiries == 0 {
-		p.MaxExpiries = queue.DefaultMaxExpiries
+		p.MaxExpiries = rules.DefaultMaxExpiries
 	}
 	return p, nil
 }

@@ -33,7 +33,7 @@ func (s *fixture) slowed(commit time.Duration) (commits func() []string) {
 // batch enqueues messages in one call.
 func (s *fixture) batch(n int) {
 	s.t.Helper()
-	if _, err := queue.New[string](s.store, "mail").EnqueueBatch(s.t.Context(), make([]string, n)); err != nil {
+	if _, err := queue.New[string](s.store, "mail").EnqueueBatch(s.t.Context(), make([]string, n), queue.EnqueueOptions{}); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -29,14 +29,14 @@ func TestCancel(t *testing.T) {
 					}
 					want(t, "cause", context.Cause(ctx), ErrCancelled)
 					want(t, "cancelled at", s.at(), 2*time.Second)
-					time.Sleep(3 * DefaultLease)
+					time.Sleep(3 * queue.DefaultLease)
 					return c.result
 				})
 				s.pass(time.Second)
 				s.enqueue("a") // joins a watch in progress
 				s.pass(time.Second)
 				s.cancel("a")
-				s.pass(4 * DefaultLease)
+				s.pass(4 * queue.DefaultLease)
 				want(t, "events", s.seen(), []string{c.event})
 				want(t, "state", s.outcome("a").State, c.state)
 				want(t, "watches", s.tap.watches.Load(), 3)
@@ -72,8 +72,8 @@ func TestRenewalCancelsIfTheWatchFails(t *testing.T) {
 			s.cancel("a")
 			return sleep(ctx, time.Hour)
 		})
-		s.pass(DefaultLease)
-		want(t, "cancelled after", s.event(EventCancelled).Elapsed, DefaultLease/3)
+		s.pass(queue.DefaultLease)
+		want(t, "cancelled after", s.event(EventCancelled).Elapsed, queue.DefaultLease/3)
 		w.wantStop()
 	})
 }

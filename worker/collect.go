@@ -2,7 +2,6 @@ package worker
 
 import (
 	"example.com/holdfast/internal/autocollect"
-	"example.com/holdfast/queue"
 )
 
 // collecting starts collection in its own goroutine, so that renewals never wait
@@ -12,7 +11,7 @@ func (w *worker) collecting() (end func()) {
 	if w.o.CollectEvery == 0 {
 		return w.stop
 	}
-	stop := autocollect.Start(w.claimCtx, w.store.(queue.Collector), autocollect.Options{
+	stop := autocollect.Start(w.claimCtx, w.store, autocollect.Options{
 		Every: w.o.CollectEvery, Report: w.logCollection, Draw: w.o.hooks.draw,
 	})
 	return func() {

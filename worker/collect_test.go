@@ -58,19 +58,3 @@ type collector struct {
 }
 
 func (c *collector) CollectGarbage(ctx context.Context) (int64, error) { return 0, c.collect(ctx) }
-
-func (c *collector) WaitGarbage(ctx context.Context) error {
-	<-ctx.Done()
-	return ctx.Err()
-}
-
-func TestCollectEveryRefused(t *testing.T) {
-	withFixture(t, func(s *fixture) { // its store is not a Collector
-		for _, every := range []time.Duration{-1, time.Hour} {
-			w := s.start(Options{CollectEvery: every}, succeed)
-			if err := w.stop(); !errors.Is(err, queue.ErrInvalid) {
-				s.t.Errorf("CollectEvery %s: got %v, want ErrInvalid", every, err)
-			}
-		}
-	})
-}

@@ -40,11 +40,7 @@ func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, 
 // resolve asks the store whether the commit that returned err succeeded. It
 // returns an error if the commit was lost or is still uncertain.
 func (w *worker) resolve(u *queue.UncertainError, err error) (committed bool, open error) {
-	r, ok := w.store.(queue.Resolver)
-	if !ok {
-		return false, err
-	}
-	committed, failed := r.Resolve(w.settleCtx, u)
+	committed, failed := w.store.Resolve(w.settleCtx, u)
 	switch {
 	case failed != nil:
 		return false, fmt.Errorf("%w; resolving it: %w", err, failed)

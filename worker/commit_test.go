@@ -11,7 +11,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// resolvingStore adds a Resolve method to a store.
+// resolvingStore replaces the Resolve method of a store.
 type resolvingStore struct {
 	*tap
 	resolve func(*queue.UncertainError) (bool, error)
@@ -27,8 +27,8 @@ func TestUncertainCommit(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		committed bool
-		resolve   func(bool) (bool, error) // nil: the store cannot resolve
-		calls     []string                 // after the uncertain one
+		resolve   func(bool) (bool, error)
+		calls     []string // after the uncertain one
 		counters  string
 		acked     []string
 	}{
@@ -40,11 +40,6 @@ func TestUncertainCommit(t *testing.T) {
 		{"committed, but too old to resolve", true, func(bool) (bool, error) { return false, errForgot },
 			[]string{"ack a", "claim mail 1", "wait mail", "claim mail 1", "ack b, claim mail 1", "wait mail"},
 			"claimed 3, completed 2, reaped 1", []string{"acked a", "acked b"}},
-		{"committed, and the store has no Resolve", true, nil,
-			[]string{"ack a", "claim mail 1", "wait mail", "claim mail 1", "ack b, claim mail 1", "wait mail"},
-			"claimed 3, completed 2, reaped 1", []string{"acked a", "acked b"}},
-		{"not committed, and the store has no Resolve", false, nil,
-			[]string{"ack a", "claim mail 1", "ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {

@@ -29,11 +29,7 @@ func Example_followUp() {
 	g := worker.NewGroup(store, worker.Options{Logger: quick.Logger})
 	worker.Add(g, orders, func(_ context.Context, m *queue.Received[string]) error {
 		fmt.Println("packing", m.Value)
-		mail, err := mails.Message(m.Value+" are on their way", queue.EnqueueOptions{ID: m.Receipt.ID})
-		if err != nil {
-			return worker.Fail(err)
-		}
-		m.OnAck(queue.EnqueueChange{Queue: mails.Name(), Message: mail})
+		m.OnAck(mails.Change(m.Value+" are on their way", queue.EnqueueOptions{ID: m.Receipt.ID}))
 		return nil
 	}, worker.Options{Retry: quick.Retry})
 	worker.Add(g, mails, func(_ context.Context, m *queue.Received[string]) error {

@@ -41,11 +41,7 @@ func Example_chatBotIntake() {
 		offset, _ := strconv.Atoi(cursor) // none yet: from the start
 		var changes []queue.Change
 		for _, u := range updates(offset) {
-			m, err := inbox.Message(u, queue.EnqueueOptions{Key: fmt.Sprint("chat-", u.Chat)})
-			if err != nil {
-				return err
-			}
-			changes = append(changes, queue.EnqueueChange{Queue: inbox.Name(), Message: m})
+			changes = append(changes, inbox.Change(u, queue.EnqueueOptions{Key: fmt.Sprint("chat-", u.Chat)}))
 			offset = u.Offset
 		}
 		if changes == nil {

@@ -46,7 +46,7 @@ func Example_retryAndDeadLetters() {
 	}
 	for _, e := range failed.Entries {
 		fmt.Printf("failed %s: %s\n", e.FailedName, e.LastError)
-		if err := store.Reprocess(ctx, e.FailedName, queue.ReprocessOptions{}); err != nil {
+		if err := store.Reprocess(ctx, e.Ref()); err != nil {
 			fmt.Println(err)
 		}
 	}

@@ -24,7 +24,7 @@ func ExampleRouter() {
 		for _, n := range m.Value {
 			flow.Children = append(flow.Children, queue.Flow{Queue: "jobs", Message: queue.Message{Kind: "square", Payload: n}})
 		}
-		m.OnAck(queue.FlowChange{Flow: flow})
+		m.OnAck(flow)
 		return nil
 	}
 	square := func(_ context.Context, m *queue.Received[int]) error {

@@ -40,7 +40,7 @@ func ExampleRun() {
 	defer cancel()
 	store := memory.New(nil)
 	mail := queue.New[Mail](store, "mail")
-	if _, err := mail.EnqueueBatch(ctx, []Mail{{"ann", "hello"}, {"", "nobody"}, {"bob", "good-bye"}}); err != nil {
+	if _, err := mail.EnqueueBatch(ctx, []Mail{{"ann", "hello"}, {"", "nobody"}, {"bob", "good-bye"}}, queue.EnqueueOptions{}); err != nil {
 		log.Fatal(err)
 	}
 

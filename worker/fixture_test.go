@@ -16,6 +16,7 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -54,7 +55,7 @@ func (s *fixture) options(o Options) Options {
 	o.hooks = hooks{
 		wall: func(now time.Time) time.Time { s.turns.Add(1); return now.Add(time.Duration(s.skew.Load())) },
 		draw: func(most time.Duration) time.Duration {
-			if most == o.ReapEvery/5 || most == DefaultReapEvery/5 {
+			if most == o.ReapEvery/5 || most == rules.DefaultReapEvery/5 {
 				return most / 2
 			}
 			return most
@@ -173,7 +174,7 @@ func (s *fixture) wantCounters(want string) {
 
 func (s *fixture) failed(name string) queue.Entry {
 	s.t.Helper()
-	e, err := s.store.ShowFailed(context.Background(), name, queue.FailedFilter{})
+	e, err := s.store.LookupFailed(context.Background(), name, queue.FailedFilter{})
 	if err != nil {
 		s.t.Fatal(err)
 	}

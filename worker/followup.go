@@ -4,23 +4,19 @@ import (
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
-// MaxFollowUps is the most changes a handler may attach to one delivery. Each
-// message of a flow counts as one. The limit leaves space in the Update for the
-// ack and the next claims.
-const MaxFollowUps = queue.MaxUpdate - MaxConcurrency - 1
-
 func checkFollowUps(changes []queue.Change) error {
-	if n := countFollowUps(changes); n > MaxFollowUps {
-		return fmt.Errorf("OnAck: %d changes, at most %d are allowed: %w", n, MaxFollowUps, queue.ErrInvalid)
+	if n := countFollowUps(changes); n > rules.MaxFollowUps {
+		return fmt.Errorf("OnAck: %d changes, at most %d are allowed: %w", n, rules.MaxFollowUps, queue.ErrInvalid)
 	}
 	for i, c := range changes {
 		switch c.(type) {
-		case queue.EnqueueChange, queue.FlowChange, queue.CursorChange:
+		case queue.EnqueueChange, queue.Flow, queue.CursorChange:
 		default:
-			return fmt.Errorf("OnAck: change %d is a %T, must be a queue.EnqueueChange, queue.FlowChange or queue.CursorChange: %w", i, c, queue.ErrInvalid)
+			return fmt.Errorf("OnAck: change %d is a %T, must be a queue.EnqueueChange, queue.Flow or queue.CursorChange: %w", i, c, queue.ErrInvalid)
 		}
 	}
 	return nil
@@ -29,8 +25,8 @@ func checkFollowUps(changes []queue.Change) error {
 func countFollowUps(changes []queue.Change) int {
 	n := len(changes)
 	for _, c := range changes {
-		if c, ok := c.(queue.FlowChange); ok {
-			n += descendants(c.Flow)
+		if c, ok := c.(queue.Flow); ok {
+			n += descendants(c)
 		}
 	}
 	return n
@@ -50,13 +46,13 @@ func descendants(f queue.Flow) int {
 func (w *worker) full(m *job, err error) {
 	tries := w.o.StoreFailures
 	if tries < 0 {
-		tries = DefaultStoreFailures
+		tries = rules.DefaultStoreFailures
 	}
 	if w.phase != releasing && m.tries+1 < tries {
 		w.retrySettling(m, err)
 		return
 	}
-	v := verdict{action: ActionSnooze, least: longestPause, most: longestPause, cause: queue.CutError(err.Error()), err: err}
+	v := verdict{action: ActionSnooze, least: longestPause, most: longestPause, cause: rules.CutError(err.Error()), err: err}
 	if w.phase != running {
 		v.action, v.least, v.most = ActionRelease, 0, 0
 	}

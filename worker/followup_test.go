@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -20,14 +22,24 @@ func onAck(m *queue.Received[string], changes ...queue.Change) error {
 	return nil
 }
 
-func TestOnAckThroughCopies(t *testing.T) {
+func TestFollowUpsOfAFailedCallAreDropped(t *testing.T) {
+	again := func(next Handler[json.RawMessage]) Handler[json.RawMessage] {
+		return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+			m.OnAck(followUp("a"))
+			if err := next(ctx, m); err == nil {
+				t.Error("the first call succeeded")
+			}
+			return next(ctx, m)
+		}
+	}
+	results := []error{errDisk, nil}
 	got := Try(t.Context(), func(_ context.Context, m *queue.Received[string]) error {
 		retyped := queue.Received[int]{Delivery: m.Delivery}
-		retyped.OnAck(followUp("dropped"))
-		m.TakeFollowUps()
-		retyped.OnAck(followUp("a"))
-		return onAck(m, followUp("b"))
-	}, "", TryOptions{})
+		retyped.OnAck(new(followUp("b").(queue.EnqueueChange)))
+		result := results[0]
+		results = results[1:]
+		return result
+	}, "", TryOptions{Options: Options{Middleware: []Middleware{again}}})
 	want(t, "follow-ups", got.Changes, []queue.Change{followUp("a"), followUp("b")})
 }
 
@@ -35,7 +47,7 @@ func TestOnAckInvalid(t *testing.T) {
 	for name, changes := range map[string][]queue.Change{
 		"settlement": {followUp("b"), queue.ReleaseChange{}},
 		"nil":        {nil},
-		"too many":   slices.Repeat([]queue.Change{followUp("b")}, MaxFollowUps+1),
+		"too many":   slices.Repeat([]queue.Change{followUp("b")}, rules.MaxFollowUps+1),
 	} {
 		got := Try(t.Context(), func(_ context.Context, m *queue.Received[string]) error { return onAck(m, changes...) }, "", TryOptions{})
 		if got.Action != ActionRetry || !errors.Is(got.Err, queue.ErrInvalid) {
@@ -218,7 +230,7 @@ func TestOnAckFull(t *testing.T) {
 				})
 				s.refuseFollowUpsAsFull(c.index)
 				commit()
-				s.pass(DefaultLease * 3 / 2)
+				s.pass(queue.DefaultLease * 3 / 2)
 				want(t, "events while it is full", s.seen(EventAcked, EventRetried, EventLost, EventSnoozed), []string{"acked first", "acked b"})
 				s.tap.heal()
 				s.pass(time.Minute)
@@ -318,7 +330,7 @@ func TestOnAckUncertain(t *testing.T) {
 // Acks are split across commits if their follow-ups exceed one Update.
 func TestOnAckExceedsOneCommit(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		most := make([]queue.Change, MaxFollowUps)
+		most := make([]queue.Change, rules.MaxFollowUps)
 		for i := range most {
 			most[i] = queue.CursorChange{Queue: "mail", Cursor: fmt.Sprint(i)}
 		}

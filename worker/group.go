@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -26,14 +27,14 @@ func Run[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) 
 // A Group consumes several queues of one store under one concurrency limit.
 // Create it with [NewGroup], call [Add] for each queue, and then run it.
 type Group struct {
-	store   Store
+	store   queue.Store
 	o       Options
 	sources []source
 	err     error // first error from Add
 }
 
 // NewGroup returns an empty group. [Group.Run] validates the options.
-func NewGroup(store Store, o Options) *Group { return &Group{store: store, o: o} }
+func NewGroup(store queue.Store, o Options) *Group { return &Group{store: store, o: o} }
 
 // Add adds a queue to a group that is not running yet. Unless a queue has a
 // Weight, earlier queues have priority.
@@ -64,9 +65,6 @@ func (g *Group) Run(ctx context.Context) error {
 	if len(g.sources) == 0 {
 		return fmt.Errorf("the group has no queue; call Add: %w", queue.ErrInvalid)
 	}
-	if _, ok := g.store.(queue.Collector); o.CollectEvery > 0 && !ok {
-		return fmt.Errorf("CollectEvery requires a queue.Collector; add its methods to %T: %w", g.store, queue.ErrInvalid)
-	}
 	sources := slices.Clone(g.sources)
 	for i, s := range sources {
 		if sources[i].run, err = wrap(s.run, s.o.Middleware); err != nil {
@@ -76,7 +74,7 @@ func (g *Group) Run(ctx context.Context) error {
 	return newWorker(ctx, g.store, sources, o).run(ctx)
 }
 
-func (g *Group) add(s source, store queue.Client) error {
+func (g *Group) add(s source, store queue.Store) error {
 	switch {
 	case store == nil || g.store == nil:
 		return fmt.Errorf("the store is nil: %w", queue.ErrInvalid)
@@ -85,7 +83,7 @@ func (g *Group) add(s source, store queue.Client) error {
 	case s.run == nil:
 		return fmt.Errorf("the handler is nil: %w", queue.ErrInvalid)
 	}
-	if err := queue.CheckQueue(s.name); err != nil {
+	if err := rules.CheckQueue(s.name); err != nil {
 		return err
 	}
 	for _, other := range g.sources {
@@ -97,14 +95,13 @@ func (g *Group) add(s source, store queue.Client) error {
 	if s.o, err = g.o.forQueue(s.o); err != nil {
 		return err
 	}
-	s.children = store.Children
 	g.sources = append(g.sources, s)
 	return nil
 }
 
 // same reports whether a and b are the same store. Values of an incomparable
 // type are assumed to be.
-func same(a, b Store) bool {
+func same(a, b queue.Store) bool {
 	return reflect.TypeOf(a) == reflect.TypeOf(b) && (!reflect.TypeOf(a).Comparable() || a == b)
 }
 
@@ -113,8 +110,6 @@ type source struct {
 	name string
 	o    Options // the group's, with the queue's own fields
 	run  rawHandler
-
-	children func(context.Context, queue.Ref) ([]queue.Outcome, error)
 
 	// Owned by the loop.
 	empty  bool // the last claim was short, and nothing has become due since

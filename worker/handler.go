@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -25,7 +26,7 @@ import (
 // hides a failure.
 //
 // A panic or runtime.Goexit is an ordinary error. The error's text, cut at
-// queue.MaxErrorBytes, is stored as the message's last error: keep payloads and
+// 1 KiB, is stored as the message's last error: keep payloads and
 // secrets out of it.
 //
 // The handler should return when its context is cancelled. context.Cause is
@@ -34,8 +35,8 @@ import (
 //
 // # Follow-ups
 //
-// A handler may attach up to [MaxFollowUps] queue.EnqueueChange,
-// queue.FlowChange and queue.CursorChange values with m.OnAck. They are
+// A handler may attach up to 8,999 queue.EnqueueChange,
+// queue.Flow and queue.CursorChange values with m.OnAck. They are
 // committed only if it returns nil. The ack is applied first, so a follow-up
 // may reuse the message's ID.
 //
@@ -150,7 +151,7 @@ func (a discard) verdict(v verdict) verdict {
 }
 
 // bounded clamps a delay to the range that stores accept.
-func bounded(d time.Duration) time.Duration { return min(max(d, 0), queue.MaxLease) }
+func bounded(d time.Duration) time.Duration { return min(max(d, 0), rules.MaxLease) }
 
 func reason(err error) error {
 	if err == nil {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/queue"
 )
 
@@ -56,7 +57,8 @@ func (w *worker) start(m *job) {
 	}
 	run, d := m.source.run, m.d
 	m.d.Payload = nil // the handler owns it now
-	d.Bind(m.source.children, func(p []byte) { w.setProgress(m, p) })
+	children := func(ctx context.Context) ([]queue.Outcome, error) { return w.store.Children(ctx, d.Receipt.Ref()) }
+	attach.Bind(&d, children, func(p []byte) { w.setProgress(m, p) })
 	attempt(ctx, run, d, m.source.o.Retry, func(v verdict) {
 		cancel(nil)
 		w.results <- result{m, v} // never blocks: the buffer has one entry per slot

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -85,13 +86,13 @@ func TestJumpBeforeReaping(t *testing.T) {
 		synctest.Wait()
 		s.jump(time.Hour)
 		s.tap.takeCalls()
-		s.pass(DefaultLease)
+		s.pass(queue.DefaultLease)
 		for _, call := range s.tap.takeCalls() {
 			if strings.HasPrefix(call, "reap") {
 				t.Error("reaped within a lease of the jump")
 			}
 		}
-		s.pass(DefaultReapEvery)
+		s.pass(rules.DefaultReapEvery)
 		want(t, "finally reaped", s.seen(EventReaped), []string{"reaped theirs"})
 		w.wantStop()
 	})

@@ -11,7 +11,7 @@ import (
 // A worker is the state of one Run. Only the loop changes its fields. Other
 // goroutines communicate through the channels.
 type worker struct {
-	store   Store
+	store   queue.Store
 	sources []*source
 	o       Options
 	lease   time.Duration // the shortest of the sources
@@ -63,7 +63,7 @@ type worker struct {
 	err   error     // first fatal error
 }
 
-func newWorker(ctx context.Context, store Store, sources []source, o Options) *worker {
+func newWorker(ctx context.Context, store queue.Store, sources []source, o Options) *worker {
 	w := &worker{
 		store: store, o: o, claimLimit: o.Concurrency,
 		base:     context.WithoutCancel(ctx),

@@ -141,7 +141,7 @@ func TestMessageIsDeliveredWhole(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "message", fmt.Sprint(got.ID, got.Key, got.Attempt(), got.Fence, string(got.Payload), got.Value), `achat-421 1"a"a`)
-		want(t, "deadline", got.Deadline.Sub(s.began), DefaultLease)
+		want(t, "deadline", got.Deadline.Sub(s.began), queue.DefaultLease)
 	})
 }
 

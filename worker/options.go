@@ -9,21 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
-)
-
-// Defaults and limits of the options.
-const (
-	DefaultLease         = time.Minute
-	DefaultGrace         = 10 * time.Second
-	DefaultDrain         = 20 * time.Second
-	DefaultReapEvery     = 15 * time.Second
-	DefaultBase          = 2 * time.Second
-	DefaultMaxDelay      = time.Hour
-	DefaultStoreFailures = 20
-
-	MaxConcurrency = 1000
-	MinLease       = 100 * time.Millisecond
 )
 
 // Options configures [Run] or a [Group]. The zero value is valid.
@@ -31,10 +18,10 @@ const (
 // In a group, Lease, Timeout, Retry, Fair, Weight and Middleware may differ
 // between queues; see [Add]. The other fields apply to all queues together.
 type Options struct {
-	// Concurrency is how many handlers run at once, [MaxConcurrency] at most. Zero: 1.
+	// Concurrency is how many handlers run at once, 1000 at most. Zero: 1.
 	Concurrency int
 
-	// Lease is the length of each lease, from [MinLease] to queue.MaxLease. The
+	// Lease is the length of each lease, from 100 ms to 100 years. The
 	// worker renews it after a third of that time. A dead worker's messages can
 	// be reaped after at most this long. Zero: 1 minute.
 	Lease time.Duration
@@ -65,9 +52,8 @@ type Options struct {
 	// the handlers and stops when the drain begins. Its errors are logged.
 	// The worker also collects early when disk space or inodes run short.
 	//
-	// Only the file engine needs it; on the others it has no effect. A wrapper
-	// around a store must implement queue.Collector; otherwise Run returns
-	// queue.ErrInvalid. Zero: never collect.
+	// Only the file engine needs it; on the others it has no effect.
+	// Zero: never collect.
 	CollectEvery time.Duration
 
 	// Label identifies the worker in listings. At most 128 bytes. Empty: none.
@@ -152,35 +138,35 @@ var queueFields = []string{"Lease", "Timeout", "Retry", "Fair", "Weight", "Middl
 
 // checked validates the options and fills in the defaults.
 func (o Options) checked() (Options, error) {
-	if o.Concurrency < 0 || o.Concurrency > MaxConcurrency {
-		return o, fmt.Errorf("concurrency is %d, must be from 1 to %d: %w", o.Concurrency, MaxConcurrency, queue.ErrInvalid)
+	if o.Concurrency < 0 || o.Concurrency > rules.MaxConcurrency {
+		return o, fmt.Errorf("concurrency is %d, must be from 1 to %d: %w", o.Concurrency, rules.MaxConcurrency, queue.ErrInvalid)
 	}
 	if o.Concurrency == 0 {
 		o.Concurrency = 1
 	}
-	if err := queue.CheckText("label", o.Label); err != nil {
+	if err := rules.CheckText("label", o.Label); err != nil {
 		return o, err
 	}
-	if err := atLeast("grace", &o.Grace, DefaultGrace, 1); err != nil {
+	if err := atLeast("grace", &o.Grace, rules.DefaultGrace, 1); err != nil {
 		return o, err
 	}
-	if err := atLeast("ReapEvery", &o.ReapEvery, DefaultReapEvery, time.Millisecond); err != nil {
+	if err := atLeast("ReapEvery", &o.ReapEvery, rules.DefaultReapEvery, time.Millisecond); err != nil {
 		return o, err
 	}
-	if o.CollectEvery < 0 || o.CollectEvery > queue.MaxLease {
-		return o, fmt.Errorf("CollectEvery is %s, must be from 0 to %s: %w", o.CollectEvery, queue.MaxLease, queue.ErrInvalid)
+	if o.CollectEvery < 0 || o.CollectEvery > rules.MaxLease {
+		return o, fmt.Errorf("CollectEvery is %s, must be from 0 to %s: %w", o.CollectEvery, rules.MaxLease, queue.ErrInvalid)
 	}
 	if o.Drain == 0 {
-		o.Drain = DefaultDrain
+		o.Drain = rules.DefaultDrain
 	}
 	if o.StoreFailures == 0 {
-		o.StoreFailures = DefaultStoreFailures
+		o.StoreFailures = rules.DefaultStoreFailures
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
 	o.hooks = o.hooks.checked()
-	if err := atLeast("lease", &o.Lease, DefaultLease, MinLease); err != nil {
+	if err := atLeast("lease", &o.Lease, queue.DefaultLease, rules.MinLease); err != nil {
 		return o, err
 	}
 	if o.Timeout < 0 {
@@ -199,8 +185,8 @@ func atLeast(what string, d *time.Duration, zero, least time.Duration) error {
 	if *d == 0 {
 		*d = zero
 	}
-	if *d < least || *d > queue.MaxLease {
-		return fmt.Errorf("%s is %s, must be from %s to %s: %w", what, *d, least, queue.MaxLease, queue.ErrInvalid)
+	if *d < least || *d > rules.MaxLease {
+		return fmt.Errorf("%s is %s, must be from %s to %s: %w", what, *d, least, rules.MaxLease, queue.ErrInvalid)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -59,11 +60,12 @@ func TestBadOptions(t *testing.T) {
 		want string
 	}{
 		{Options{Concurrency: -1}, "concurrency is -1"},
-		{Options{Concurrency: MaxConcurrency + 1}, "concurrency is 1001"},
+		{Options{Concurrency: rules.MaxConcurrency + 1}, "concurrency is 1001"},
 		{Options{Lease: -1}, "lease"},
-		{Options{Lease: MinLease - 1}, "lease"},
-		{Options{Lease: queue.MaxLease + 1}, "lease"},
+		{Options{Lease: rules.MinLease - 1}, "lease"},
+		{Options{Lease: rules.MaxLease + 1}, "lease"},
 		{Options{Timeout: -1}, "timeout"},
+		{Options{CollectEvery: -1}, "CollectEvery"},
 		{Options{Grace: -1}, "grace"},
 		{Options{ReapEvery: -1}, "ReapEvery"},
 		{Options{Retry: RetryPolicy{Base: -1}}, "Retry.Base"},

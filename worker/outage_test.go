@@ -23,9 +23,9 @@ func TestOutage(t *testing.T) {
 		w := s.start(Options{}, workFor(time.Second))
 		s.pass(time.Hour + 4*time.Second)
 		s.wantCounters("claimed 3, completed 2")
-		s.pass(DefaultLease / 2)
+		s.pass(queue.DefaultLease / 2)
 		s.wantCounters("claimed 3, completed 2")
-		s.pass(DefaultLease)
+		s.pass(queue.DefaultLease)
 		s.wantCounters("claimed 4, completed 3, reaped 1")
 		w.wantStop()
 	})
@@ -39,14 +39,14 @@ func TestUncertainAckOfMessageThatWasTakenOver(t *testing.T) {
 				return nil
 			}
 			s.tap.heal()
-			time.Sleep(2 * DefaultLease)
-			if _, err := s.store.Load(context.Background(), "mail", "a", queue.LoadOptions{}); err != nil {
+			time.Sleep(2 * queue.DefaultLease)
+			if _, err := s.store.Load(context.Background(), "mail", "a", queue.LoadOptions{Lease: time.Hour}); err != nil {
 				s.t.Error(err)
 			}
 			return &queue.UncertainError{Err: errDisk}
 		}
 		w := s.start(Options{}, succeed)
-		s.pass(3 * DefaultLease)
+		s.pass(3 * queue.DefaultLease)
 		w.wantStop()
 		want(s.t, "events", s.seen(EventAcked, EventLost), []string{"lost a"})
 	})

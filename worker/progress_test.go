@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -43,7 +44,7 @@ func TestSlowStoreIsLogged(t *testing.T) {
 		o := s.options(Options{})
 		log := s.logTo(&o)
 		w := s.startOn(s.tap, o, succeed)
-		s.pass(DefaultReapEvery + slowAfter)
+		s.pass(rules.DefaultReapEvery + slowAfter)
 		want(t, "call", s.event(EventStoreSlow).Op, "reap")
 		s.pass(3 * time.Hour)
 		close(resumed)
@@ -89,7 +90,7 @@ func TestJumpRestartsTheWait(t *testing.T) {
 		w := s.start(Options{}, succeed)
 		synctest.Wait()
 		s.skew.Add(int64(24 * time.Hour))
-		s.pass(DefaultReapEvery)
+		s.pass(rules.DefaultReapEvery)
 		s.wantCounters("claimed 1, completed 1")
 		w.wantStop()
 	})
@@ -99,7 +100,7 @@ func TestJumpRestartsTheWait(t *testing.T) {
 func TestNotificationsAreUnavailable(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("abandoned")
-		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: DefaultLease}))
+		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: queue.DefaultLease}))
 		s.tap.before = func(call string) error {
 			if strings.HasPrefix(call, "wait") {
 				return queue.ErrUnavailable
@@ -111,7 +112,7 @@ func TestNotificationsAreUnavailable(t *testing.T) {
 		s.enqueue("a")
 		s.pass(outagePause)
 		want(t, "events", s.seen(EventAcked), []string{"acked a"})
-		s.pass(2 * DefaultLease)
+		s.pass(2 * queue.DefaultLease)
 		s.wantCounters("claimed 3, completed 2, reaped 1")
 		w.wantStop()
 	})
@@ -138,7 +139,7 @@ func (hourlyWaitFailure) WaitDue(ctx context.Context, _ ...string) error {
 func TestFailingReapDoesNotStopOtherQueues(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("abandoned")
-		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: DefaultLease}))
+		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: queue.DefaultLease}))
 		s.tap.before = func(call string) error {
 			if call == "reap other" {
 				return queue.ErrImporting
@@ -149,7 +150,7 @@ func TestFailingReapDoesNotStopOtherQueues(t *testing.T) {
 		Add(g, queue.New[string](s.tap, "other"), succeed, Options{Retry: RetryPolicy{MaxExpiries: 3}})
 		Add(g, queue.New[string](s.tap, "mail"), succeed, Options{})
 		w := s.run(g.Run)
-		s.pass(2 * DefaultLease)
+		s.pass(2 * queue.DefaultLease)
 		s.wantCounters("claimed 2, completed 1, reaped 1")
 		w.wantStop()
 	})

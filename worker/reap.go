@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -55,7 +57,7 @@ next:
 			}
 		}
 		sets = append(sets, queue.ReapOptions{
-			Queues: []string{s.name}, Limit: queue.DefaultReapLimit, MaxExpiries: s.o.Retry.MaxExpiries,
+			Queues: []string{s.name}, Limit: rules.DefaultReapLimit, MaxExpiries: s.o.Retry.MaxExpiries,
 		})
 	}
 	return sets
@@ -77,7 +79,7 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	w.reaping.reset()
 	w.delays = 0
 	for _, r := range returned {
-		why := errors.New(r.Cause.Description())
+		why := errors.New(diag.DescribeReap(r.Cause))
 		if r.Cancelled {
 			why = fmt.Errorf("%w: %w", why, ErrCancelled)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -21,10 +22,10 @@ func TestReapsWhileRunning(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := s.start(Options{Concurrency: 10}, succeed)
-		s.pass(DefaultReapEvery * 3 / 2)
+		s.pass(rules.DefaultReapEvery * 3 / 2)
 		want(t, "reaped before the deadline", s.seen(EventReaped), []string(nil))
 		s.tap.takeCalls()
-		s.pass(DefaultReapEvery)
+		s.pass(rules.DefaultReapEvery)
 		want(t, "reaped after the deadline", len(s.seen(EventReaped)), 250)
 		reapings := 0
 		for _, call := range s.tap.takeCalls() {

@@ -8,13 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
 func TestInvalidResultFailsOnlyItsMessage(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.configure("mail", queue.Settings{Retention: time.Hour})
-		values := map[string]any{"good": 7, "large": strings.Repeat("x", queue.MaxInlineBytes), "func": t.Log, "raw": json.RawMessage("{")}
+		values := map[string]any{"good": 7, "large": strings.Repeat("x", rules.MaxInlineBytes), "func": t.Log, "raw": json.RawMessage("{")}
 		s.enqueue("large", "func", "raw", "good")
 		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *queue.Received[string]) error {
 			_ = m.SetResult(t.Log) // the last call counts

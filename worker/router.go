@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"example.com/holdfast/internal/attach"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -25,7 +27,7 @@ type Router struct{ handlers map[string]rawHandler }
 // matches messages without one. It returns queue.ErrInvalid if h is nil, or if
 // the kind is invalid or already registered.
 func Handle[T any](r *Router, kind string, h Handler[T]) error {
-	switch err := queue.CheckText("kind", kind); {
+	switch err := rules.CheckText("kind", kind); {
 	case err != nil:
 		return err
 	case h == nil:
@@ -54,6 +56,7 @@ func (r *Router) Dispatch(ctx context.Context, m *queue.Received[json.RawMessage
 // of it to next. A panic in next passes through it.
 //
 // Returning nil acks the message, even if next was not called or has failed.
+// The follow-ups of a failed call to next are dropped, so it may be repeated.
 // [ActionFor] classifies the error from next.
 type Middleware func(next Handler[json.RawMessage]) Handler[json.RawMessage]
 
@@ -64,13 +67,31 @@ func wrap(run rawHandler, middleware []Middleware) (rawHandler, error) {
 	h := run.handle
 	for i, outer := range slices.Backward(middleware) {
 		if outer != nil {
-			h = outer(h)
+			h = outer(droppingOnError(h))
 		}
 		if outer == nil || h == nil {
 			return nil, &queue.FieldError{Field: fmt.Sprintf("Middleware[%d]", i), Reason: "must not be or return nil", Err: queue.ErrInvalid}
 		}
 	}
 	return typed(queue.Queue[json.RawMessage]{}, h), nil
+}
+
+// droppingOnError removes the follow-ups that h attached if it does not succeed,
+// so that a middleware which runs it again does not commit them twice.
+func droppingOnError(h Handler[json.RawMessage]) Handler[json.RawMessage] {
+	return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+		attached := attach.Of(m)
+		before := attached.Len()
+		succeeded := false
+		defer func() { // also after a panic, which the middleware may recover
+			if !succeeded {
+				attached.Truncate(before)
+			}
+		}()
+		err := h(ctx, m)
+		succeeded = err == nil
+		return err
+	}
 }
 
 // handle adapts run to a Handler.

@@ -20,7 +20,7 @@ func TestManyMessages(t *testing.T) {
 		for i := range values {
 			values[i] = i
 		}
-		if _, err := q.EnqueueBatch(context.Background(), values); err != nil {
+		if _, err := q.EnqueueBatch(context.Background(), values, queue.EnqueueOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		seed := rand.Uint64()

@@ -3,6 +3,7 @@ package worker
 import (
 	"errors"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -18,7 +19,7 @@ func fitting(ready []*job) []*job {
 	for i, m := range ready {
 		changes += 1 + countFollowUps(m.verdict.followUps)
 		bytes += m.verdict.size()
-		fits := changes <= queue.MaxUpdate-MaxConcurrency && bytes <= maxBatchBytes
+		fits := changes <= rules.MaxUpdate-rules.MaxConcurrency && bytes <= maxBatchBytes
 		if i > 0 && (!fits || m.separate || ready[0].separate) {
 			for _, later := range ready[i:] {
 				later.deferred = true
@@ -74,8 +75,8 @@ func (v verdict) size() int {
 		switch c := c.(type) {
 		case queue.EnqueueChange:
 			n += flowSize(queue.Flow{Message: c.Message})
-		case queue.FlowChange:
-			n += flowSize(c.Flow)
+		case queue.Flow:
+			n += flowSize(c)
 		}
 	}
 	return n

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -44,7 +45,7 @@ func (s *fixture) timed(durations map[string]time.Duration) Handler[string] {
 func TestOnlyCrashingMessagesFail(t *testing.T) {
 	for _, maxExpiries := range []uint64{2, 3, 10} {
 		for _, keys := range []int{0, 3} {
-			for _, crashAfter := range []time.Duration{time.Millisecond, 3 * DefaultLease} {
+			for _, crashAfter := range []time.Duration{time.Millisecond, 3 * queue.DefaultLease} {
 				t.Run(fmt.Sprintf("MaxExpiries %d, %d keys, after %s", maxExpiries, keys, crashAfter), func(t *testing.T) {
 					withFixture(t, func(s *fixture) { s.crashRepeatedly(maxExpiries, keys, crashAfter) })
 				})
@@ -99,7 +100,7 @@ func (s *fixture) crashRepeatedly(maxExpiries uint64, keys int, crashAfter time.
 		case <-time.After(50 * crashAfter):
 		}
 		_ = w.stop() // after a crash it reports the unsettled messages
-		s.pass(2 * DefaultLease)
+		s.pass(2 * queue.DefaultLease)
 		if must(s.store.Status(s.t.Context(), queue.StatusOptions{})).Complete() {
 			break
 		}
@@ -129,8 +130,8 @@ func TestReapedSuspectsAreClaimedSingly(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
 		s.reapTimes("mail", "a", 1)
-		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2, Lease: DefaultLease}))
-		s.pass(2 * DefaultLease)
+		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2, Lease: queue.DefaultLease}))
+		s.pass(2 * queue.DefaultLease)
 		w := s.start(Options{Concurrency: 4}, s.timed(nil))
 		s.pass(time.Minute)
 		w.wantStop()
@@ -211,7 +212,7 @@ func TestSuspectIgnoresStuckHandlers(t *testing.T) {
 		})
 		synctest.Wait()
 		s.addSuspect("suspect", 9)
-		s.pass(time.Second + DefaultGrace)
+		s.pass(time.Second + rules.DefaultGrace)
 		want(t, "events", s.seen(EventStuck, EventAcked), []string{"stuck stuck", "acked suspect"})
 		close(free)
 		w.wantStop()

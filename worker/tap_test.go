@@ -26,6 +26,11 @@ type tap struct {
 	after func(call string, outs []queue.Applied, err error) ([]queue.Applied, error)
 }
 
+// Resolve leaves an injected uncertain commit uncertain.
+func (c *tap) Resolve(context.Context, *queue.UncertainError) (bool, error) {
+	return false, queue.ErrUnresolved
+}
+
 func (c *tap) note(call string) error {
 	c.mu.Lock()
 	c.calls = append(c.calls, call)

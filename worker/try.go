@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/holdfast/internal/attach"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -15,7 +17,7 @@ type TryOptions struct {
 	// Delivery is passed to the handler, with the encoded value as its payload.
 	// Zero fields get realistic defaults: "try" for the names in the receipt,
 	// Failures+Expiries+1 for the attempt, the attempt for the fence, now for
-	// EnqueuedAt, and now + [DefaultLease] for Deadline.
+	// EnqueuedAt, and now + [queue.DefaultLease] for Deadline.
 	Delivery queue.Delivery
 
 	// Children is what the handler gets from ChildOutcomes.
@@ -42,8 +44,8 @@ type Result struct {
 	Changes []queue.Change
 
 	// Err is the handler's error, a *PanicError, or the reason why the
-	// follow-ups are invalid. If it wraps a *queue.DecodeError, the handler was
-	// not called.
+	// follow-ups are invalid. If the value does not decode, it wraps
+	// queue.ErrInvalidPayload and the handler was not called.
 	Err      error
 	Panicked bool // the handler panicked or called runtime.Goexit
 }
@@ -63,25 +65,23 @@ func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result
 		err = fmt.Errorf("the handler is nil: %w", queue.ErrInvalid)
 	}
 	if err == nil {
-		var m queue.Message
-		if m, err = q.Message(value, queue.EnqueueOptions{}); err == nil {
-			d.Payload = m.Payload
-		}
+		m := q.Message(value, queue.EnqueueOptions{})
+		d.Payload, err = m.Payload, m.Err
 	}
 	var run rawHandler
 	if err == nil {
 		run, err = wrap(typed(q, h), checked.Middleware)
 	}
 	if err != nil {
-		return Result{Action: ActionFail, Cause: queue.CutError(err.Error()), Err: err}
+		return Result{Action: ActionFail, Cause: rules.CutError(err.Error()), Err: err}
 	}
 	ctx, cancel := attemptContext(ctx, checked.Timeout)
 	defer cancel(nil)
 	var progress atomic.Pointer[[]byte]
 	progress.Store(new([]byte))
 	d.Children = len(o.Children)
-	d.Bind(
-		func(context.Context, queue.Ref) ([]queue.Outcome, error) { return o.Children, nil },
+	attach.Bind(&d,
+		func(context.Context) ([]queue.Outcome, error) { return o.Children, nil },
 		func(p []byte) { progress.Store(&p) },
 	)
 	verdicts := make(chan verdict, 1)
@@ -115,7 +115,7 @@ func withDefaults(d queue.Delivery) queue.Delivery {
 		d.EnqueuedAt = now.Truncate(time.Millisecond)
 	}
 	if d.Deadline.IsZero() {
-		d.Deadline = now.Add(DefaultLease)
+		d.Deadline = now.Add(queue.DefaultLease)
 	}
 	return d
 }

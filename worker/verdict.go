@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/attach"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -42,8 +44,8 @@ type verdict struct {
 // verdictFor converts a handler's result to a verdict. It calls methods of err,
 // which may panic.
 func verdictFor(ctx context.Context, err error, d *queue.Delivery, p RetryPolicy) verdict {
-	followUps, failures := d.TakeFollowUps(), d.Failures
-	result, invalid := d.TakeResult()
+	followUps, failures := attach.Of(d).TakeFollowUps(), d.Failures
+	result, invalid := attach.Of(d).Result()
 	if invalid != nil && (err == nil || errors.Is(err, invalid)) {
 		err = Fail(cmp.Or(err, invalid)) // a retry would repeat the work for the same result
 	}
@@ -106,7 +108,7 @@ func failed(err error, text string, p RetryPolicy, failures uint64) verdict {
 	}
 	return verdict{
 		action: ActionRetry, most: p.longest(failures), maxFailures: p.MaxFailures,
-		cause: queue.CutError(text), err: err,
+		cause: rules.CutError(text), err: err,
 	}
 }
 

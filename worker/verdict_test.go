@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -62,7 +63,7 @@ var handlerResults = []struct {
 	{name: "Snooze at the cap of failures", h: func() error { return Snooze(time.Hour) }, before: 19,
 		want: Result{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
 	{name: "Snooze beyond the maximum delay", h: func() error { return Snooze(1<<63 - 1) },
-		want: Result{Action: ActionSnooze, DelayMin: queue.MaxLease, DelayMax: queue.MaxLease, Cause: "snoozed for 876000h0m0s"}, event: EventSnoozed},
+		want: Result{Action: ActionSnooze, DelayMin: rules.MaxLease, DelayMax: rules.MaxLease, Cause: "snoozed for 876000h0m0s"}, event: EventSnoozed},
 	{name: "Fail", h: func() error { return Fail(errFlaky) },
 		want: Result{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
 	{name: "Fail without a reason", h: func() error { return Fail(nil) },
@@ -107,7 +108,7 @@ func TestHandlerResults(t *testing.T) {
 				TryOptions{Delivery: queue.Delivery{Failures: c.before}})
 			tried := got
 			if c.cause != "" {
-				if !strings.Contains(got.Cause, c.cause) || len(got.Cause) > queue.MaxErrorBytes {
+				if !strings.Contains(got.Cause, c.cause) || len(got.Cause) > rules.MaxErrorBytes {
 					t.Errorf("cause %q, want it to have %q", got.Cause, c.cause)
 				}
 				got.Cause = ""
@@ -130,13 +131,12 @@ func TestHandlerResults(t *testing.T) {
 func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried Result) {
 	t := s.t
 	s.enqueue("a")
-	q := queue.New[string](s.store, "mail")
 	for range before {
-		b, err := q.Claim(t.Context(), queue.ClaimOptions{})
+		b, err := s.store.Claim(t.Context(), "mail", queue.ClaimOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		must(s.store.Retry(t.Context(), b.Received[0].Receipt, queue.RetryOptions{}))
+		must(s.store.Retry(t.Context(), b.Deliveries[0].Receipt, queue.RetryOptions{}))
 	}
 	calls := 0
 	w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
@@ -223,7 +223,7 @@ func TestTryDeliveryDefaults(t *testing.T) {
 					t.Errorf("ParseReceipt: %v, %v", r, err)
 				}
 				want(t, "attempt and fence", [2]uint64{m.Attempt(), m.Fence}, [2]uint64{c.attempt, c.fence})
-				if lease := m.Deadline.Sub(before); lease < DefaultLease || m.EnqueuedAt.IsZero() || m.EnqueuedAt.After(m.Deadline) {
+				if lease := m.Deadline.Sub(before); lease < queue.DefaultLease || m.EnqueuedAt.IsZero() || m.EnqueuedAt.After(m.Deadline) {
 					t.Errorf("lease %s, enqueued at %s", lease, m.EnqueuedAt)
 				}
 				return nil

@@ -28,6 +28,7 @@ import (
 	"example.com/holdfast/bench/measure"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -145,7 +146,7 @@ func (t *trial) row() string {
 }
 
 func (t *trial) prepare(ctx context.Context, s queue.Store) error {
-	batch := queue.MaxUpdate
+	batch := rules.MaxUpdate
 	if t.server != nil {
 		batch = 1000 // a longer script may exceed the server's busy-reply-threshold
 	}

@@ -14,7 +14,9 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -51,7 +53,7 @@ func checkDrain(ctx context.Context, seed uint64, wrap func(queue.Store) queue.S
 		for _, p := range must(s.ListPeriodic(ctx, name)) {
 			must(0, s.DeletePeriodic(ctx, name, p.Name))
 		}
-		for _, e := range must(s.List(ctx, name, queue.ListOptions{Limit: queue.MaxClaim})).Entries {
+		for _, e := range must(s.List(ctx, name, queue.ListOptions{Limit: rules.MaxClaim})).Entries {
 			switch {
 			case e.State == queue.Processing && e.Deadline.IsZero():
 				must(s.Reap(ctx, queue.ReapOptions{Receipt: &e.Receipt}))
@@ -61,7 +63,7 @@ func checkDrain(ctx context.Context, seed uint64, wrap func(queue.Store) queue.S
 		}
 	}
 	reap := func() {
-		clock.Advance(queue.DefaultUniqueFor)
+		clock.Advance(rules.DefaultUniqueFor)
 		must(s.Reap(ctx, queue.ReapOptions{}))
 		check("draining")
 	}
@@ -81,7 +83,7 @@ func checkDrain(ctx context.Context, seed uint64, wrap func(queue.Store) queue.S
 	}
 	for _, key := range store.Keys() {
 		if f := strings.Split(key, " "); f[0] == "failed" {
-			must(0, s.Purge(ctx, f[2], queue.PurgeOptions{Namespace: f[1]}))
+			must(0, byname.Purge(ctx, s, f[2], queue.PurgeOptions{Namespace: f[1]}))
 		}
 	}
 	reap()
@@ -160,7 +162,7 @@ func TestDrainDetectsFaults(t *testing.T) {
 	for want, edit := range map[string]func(*queue.Settings){
 		"rate exceeded":        func(s *queue.Settings) { s.Rate *= 9 },
 		"concurrency exceeded": func(s *queue.Settings) { s.Concurrency = 0 },
-		"is left":              func(s *queue.Settings) { s.Retention = queue.MaxLease },
+		"is left":              func(s *queue.Settings) { s.Retention = rules.MaxLease },
 		"is stuck":             func(s *queue.Settings) { s.Per *= 1e6 },
 	} {
 		if !slices.ContainsFunc([]uint64{2, 4, 6, 8, 10, 12, 14, 16}, func(seed uint64) bool {

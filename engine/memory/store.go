@@ -2,12 +2,12 @@ package memory
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"strings"
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -45,8 +45,8 @@ func New(o *Options) *Store {
 	}
 	created := core.CreatedRecord(core.Instant{Wall: db.now()})
 	db.tables.Set(created.Key, created.Value, false)
-	maxBytes := cmp.Or(max(o.MaxPayloadBytes, 0), queue.DefaultMaxPayloadBytes)
-	maxDepth := cmp.Or(max(o.MaxPayloadDepth, 0), queue.DefaultMaxPayloadDepth)
+	maxBytes := cmp.Or(max(o.MaxPayloadBytes, 0), rules.DefaultMaxPayloadBytes)
+	maxDepth := cmp.Or(max(o.MaxPayloadDepth, 0), rules.DefaultMaxPayloadDepth)
 	return &Store{core.NewStore(db, maxBytes, maxDepth), db}
 }
 
@@ -71,14 +71,4 @@ func (s *Store) Recheck() {
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
 	s.db.wake()
-}
-
-// CollectGarbage implements [queue.Collector]. It does nothing: the Go runtime
-// frees finished messages.
-func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }
-
-// WaitGarbage implements [queue.Collector]. It blocks until ctx ends.
-func (s *Store) WaitGarbage(ctx context.Context) error {
-	<-ctx.Done()
-	return ctx.Err()
 }

@@ -18,7 +18,7 @@ var refusals = sync.OnceValue(func() map[string]any {
 	maps.Copy(all, map[string]any{
 		"noStore":     func() error { return queue.ErrNoStore },
 		"exists":      func() error { return queue.ErrExists },
-		"copying":     func() error { return queue.ErrCopying },
+		"copying":     func() error { return core.ErrCopying },
 		"marker":      func() error { return core.ErrMarker },
 		"foreign":     because("the keys hold other data, or a store that has lost its records; choose another store name", queue.ErrVersion),
 		"vanished":    because("the store's keys were deleted or overwritten", queue.ErrReplaced),

@@ -6,6 +6,7 @@ import (
 
 	"example.com/holdfast/engine/redis/internal/conn"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -43,7 +44,7 @@ func (s *Store) addServer(ctx context.Context, report *core.Report, o queue.Heal
 	addReplicas(report, server)
 	if server.DiskError != "" {
 		report.Add(queue.Finding{
-			Code: queue.FindingUnavailable, Severity: queue.Outage,
+			Code: diag.FindingUnavailable, Severity: queue.Outage,
 			Detail: fmt.Sprintf("%s refuses changes because it cannot write to its disk: %s", server.Addr, server.DiskError),
 			Remedy: "free space on the server's disk, or correct the error in the server's log",
 		})
@@ -75,7 +76,7 @@ func (s *Store) addServer(ctx context.Context, report *core.Report, o queue.Heal
 }
 
 func addReplicas(report *core.Report, server conn.ServerState) {
-	f := queue.Finding{Code: queue.FindingReplicas, Severity: queue.Outage}
+	f := queue.Finding{Code: diag.FindingReplicas, Severity: queue.Outage}
 	const repair = "restart, continue or replace the missing replicas; or accept weaker durability and lower "
 	switch {
 	case server.Responding < server.Required:

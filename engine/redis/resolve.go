@@ -21,7 +21,7 @@ type lostReply struct {
 	op *core.Op
 }
 
-// Resolve implements [queue.Resolver]. An UncertainError of this engine has no
+// Resolve implements [queue.Store]. An UncertainError of this engine has no
 // results at first; Resolve fills them in, so do not share u between goroutines.
 // If it returns false, the call can no longer take effect. Fifteen minutes after
 // the call it returns queue.ErrUnresolved.

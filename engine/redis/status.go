@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -88,7 +89,7 @@ func (r *runner) status(ctx context.Context, o queue.StatusOptions) (queue.Statu
 
 // Reap implements queue.Store. Leases end only by their deadline or by receipt.
 func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
-	o, err := o.Checked()
+	o, err := validate.ReapOptions(o)
 	if err = cmp.Or(err, checkQueues(o.Queues)); err != nil {
 		return nil, err
 	}

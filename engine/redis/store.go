@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/engine/redis/internal/conn"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/groupcommit"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
 )
@@ -42,7 +43,7 @@ type Options struct {
 	TLS *tls.Config
 }
 
-// Store is a [queue.Store] and [queue.Resolver] on a Redis or Valkey server.
+// Store is a [queue.Store] on a Redis or Valkey server.
 type Store struct {
 	*operations
 	r     *runner
@@ -52,10 +53,7 @@ type Store struct {
 // operations provides most methods of queue.Store.
 type operations = core.Client
 
-var (
-	_ queue.Store    = (*Store)(nil)
-	_ queue.Resolver = (*Store)(nil)
-)
+var _ queue.Store = (*Store)(nil)
 
 // Open opens an existing store and writes nothing. See the package documentation
 // for the URL. Errors wrap queue.ErrInvalid, ErrUnavailable, ErrDenied, ErrUnsafe,
@@ -104,9 +102,9 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 	}
 	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: testhook.Clock(ctx)}
 	r.batcher = groupcommit.New(r, 0)
-	maxBytes := cmp.Or(o.MaxPayloadBytes, queue.DefaultMaxPayloadBytes)
+	maxBytes := cmp.Or(o.MaxPayloadBytes, rules.DefaultMaxPayloadBytes)
 	probe := &runner{conn: c.NewProbe(), keys: r.keys, clock: r.clock}
-	s := &Store{core.NewClient(r, maxBytes, cmp.Or(o.MaxPayloadDepth, queue.DefaultMaxPayloadDepth)), r, probe}
+	s := &Store{core.NewClient(r, maxBytes, cmp.Or(o.MaxPayloadDepth, rules.DefaultMaxPayloadDepth)), r, probe}
 	if r.id, err = identify(r, ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("%s: %w", config, err)
@@ -156,14 +154,4 @@ func (s *Store) Verify(ctx context.Context) (err error) {
 		}
 	}
 	return nil
-}
-
-// CollectGarbage implements [queue.Collector]. It does nothing: the server frees
-// finished messages.
-func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }
-
-// WaitGarbage implements [queue.Collector]. It blocks until ctx ends.
-func (s *Store) WaitGarbage(ctx context.Context) error {
-	<-ctx.Done()
-	return ctx.Err()
 }

@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -237,14 +238,14 @@ func TestLargestFlows(t *testing.T) {
 	f, ctx := newFixture(t, startServer(t)), t.Context()
 	m := put("", "").Message
 	leaf := queue.Flow{Queue: "leaves", Message: m}
-	wide := queue.Flow{Queue: "q", Message: m, Children: slices.Repeat([]queue.Flow{leaf}, queue.MaxFlowMessages-1)}
-	f.is(errOf(f.Cancel(ctx, f.update(queue.FlowChange{Flow: wide})[0].Flow[0].Ref())), nil)
+	wide := queue.Flow{Queue: "q", Message: m, Children: slices.Repeat([]queue.Flow{leaf}, rules.MaxFlowMessages-1)}
+	f.is(errOf(f.Cancel(ctx, f.update(wide)[0].Flow[0].Ref())), nil)
 
 	deep := leaf
-	for range queue.MaxFlowDepth - 1 {
+	for range rules.MaxFlowDepth - 1 {
 		deep = queue.Flow{Queue: "q", Message: m, Children: []queue.Flow{deep}}
 	}
-	f.update(slices.Repeat([]queue.Change{queue.FlowChange{Flow: deep}}, 500)...)
+	f.update(slices.Repeat([]queue.Change{deep}, 500)...)
 	f.is(errOf(f.Clear(ctx, "leaves", queue.ClearOptions{})), nil)
 	st, err := f.Status(ctx, queue.StatusOptions{})
 	if err != nil || !st.Complete() || st.Queues["leaves"].Counters.Cleared != 500 {
@@ -306,7 +307,7 @@ func TestCallLimits(t *testing.T) {
 		f.is(errOf(f.EnqueueBatch(ctx, name, batch)), queue.ErrTooLarge)
 		f.is(errOf(f.EnqueueBatch(ctx, name, batch[1:])), nil)
 		f.is(errOf(f.Enqueue(ctx, name, batch[0])), nil)
-		out := f.update(queue.ClaimChange{Queue: name}, queue.ClaimChange{Queue: name, Options: queue.ClaimOptions{Max: queue.MaxClaim}})
+		out := f.update(queue.ClaimChange{Queue: name}, queue.ClaimChange{Queue: name, Options: queue.ClaimOptions{Max: rules.MaxClaim}})
 		if got := len(out[1].Claimed.Deliveries); got != len(batch)-2 {
 			t.Errorf("%s: the second claim took %d, want %d", name, got, len(batch)-2)
 		}

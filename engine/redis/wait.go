@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -38,7 +39,7 @@ func notificationFilter(names []string, marks string) func(string) bool {
 // Wait implements queue.Store. It returns a snapshot only when the required
 // replicas have it.
 func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, error) {
-	if err := cmp.Or(o.Check(), checkQueues(o.Queues)); err != nil {
+	if err := cmp.Or(validate.WaitOptions(o), checkQueues(o.Queues)); err != nil {
 		return queue.Status{}, err
 	}
 	marks := noWork

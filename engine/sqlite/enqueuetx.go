@@ -18,6 +18,10 @@ import (
 // only tx, and no other connection. If the main database of tx is not the store's
 // file, EnqueueTx returns queue.ErrInvalid.
 //
+// A typed queue builds c:
+//
+//	store.EnqueueTx(ctx, tx, mail.Change(Mail{To: "ann"}, queue.EnqueueOptions{}))
+//
 // The message is as durable as that commit, so EnqueueTx returns queue.ErrUnsafe
 // if the connection has less than synchronous=FULL.
 //
@@ -28,9 +32,9 @@ import (
 //
 // After a refusal, such as queue.ErrDuplicate, tx is unchanged and usable. If a
 // write fails, EnqueueTx rolls tx back, so that no part of it can be committed.
-func (s *Store) EnqueueTx(ctx context.Context, tx *sql.Tx, queueName string, m queue.Message) (queue.Enqueued, error) {
+func (s *Store) EnqueueTx(ctx context.Context, tx *sql.Tx, c queue.EnqueueChange) (queue.Enqueued, error) {
 	o := s.db.options
-	return core.NewStore(appTx{s.db, tx}, o.MaxPayloadBytes, o.MaxPayloadDepth).Enqueue(ctx, queueName, m)
+	return core.NewStore(appTx{s.db, tx}, o.MaxPayloadBytes, o.MaxPayloadDepth).Enqueue(ctx, c.Queue, c.Message)
 }
 
 // appTx is a core.Backend on the application's transaction.

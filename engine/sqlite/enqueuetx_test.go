@@ -21,12 +21,12 @@ func TestEnqueueTxSharesTheApplicationsCommit(t *testing.T) {
 		must(t, errOf(tx.Exec("INSERT INTO orders VALUES (1)")))
 		keyed := message("b")
 		keyed.Key = "k"
-		must(t, errOf(s.EnqueueTx(ctx, tx, "q", keyed)))
-		wantError(t, errOf(s.EnqueueTx(ctx, tx, "q", keyed)), queue.ErrDuplicate)
-		wantError(t, errOf(s.EnqueueTx(ctx, tx, "q", queue.Message{})), queue.ErrInvalidPayload)
+		must(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: keyed})))
+		wantError(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: keyed})), queue.ErrDuplicate)
+		wantError(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: queue.Message{}})), queue.ErrInvalidPayload)
 		keyed.ID = "c"
-		wantError(t, errOf(s.EnqueueTx(cancelled, tx, "q", keyed)), context.Canceled)
-		must(t, errOf(s.EnqueueTx(ctx, tx, "q", keyed)))
+		wantError(t, errOf(s.EnqueueTx(cancelled, tx, queue.EnqueueChange{Queue: "q", Message: keyed})), context.Canceled)
+		must(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: keyed})))
 		wantIDs(t, s, "a")
 		must(t, end(tx))
 	}
@@ -41,7 +41,9 @@ func TestEnqueueTxSharesTheApplicationsCommit(t *testing.T) {
 
 func TestEnqueueTxErrors(t *testing.T) {
 	s := newStore(t, nil)
-	enqueue := func(tx *sql.Tx) error { return errOf(s.EnqueueTx(t.Context(), tx, "q", message("x"))) }
+	enqueue := func(tx *sql.Tx) error {
+		return errOf(s.EnqueueTx(t.Context(), tx, queue.EnqueueChange{Queue: "q", Message: message("x")}))
+	}
 	wantError(t, enqueue(nil), queue.ErrInvalid)
 	wantError(t, enqueue(begin(t, newPath(t))), queue.ErrInvalid)
 	wantError(t, enqueue(begin(t, crashCopy(t, s.db.path))), queue.ErrInvalid) // the same store ID
@@ -67,8 +69,8 @@ func TestEnqueueTxOptions(t *testing.T) {
 	again := queue.Message{Unique: m.Unique, Payload: m.Payload}
 	for _, end := range []func(*sql.Tx) error{(*sql.Tx).Rollback, (*sql.Tx).Commit} {
 		tx := begin(t, s.db.path)
-		must(t, errOf(s.EnqueueTx(ctx, tx, "q", m)))
-		wantError(t, errOf(s.EnqueueTx(ctx, tx, "q", again)), queue.ErrDuplicate)
+		must(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: m})))
+		wantError(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: again})), queue.ErrDuplicate)
 		must(t, end(tx))
 	}
 	got, err := s.Claim(ctx, "q", queue.ClaimOptions{})

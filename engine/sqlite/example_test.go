@@ -40,7 +40,11 @@ func ExampleStore_EnqueueTx() {
 	defer tx.Rollback()
 	_, err = tx.ExecContext(ctx, "INSERT INTO users VALUES ('ada')")
 	check(err)
-	_, err = store.EnqueueTx(ctx, tx, "mail", queue.Message{Payload: []byte(`{"welcome":"ada"}`)})
+	type Mail struct {
+		Welcome string `json:"welcome"`
+	}
+	mail := queue.New[Mail](store, "mail")
+	_, err = store.EnqueueTx(ctx, tx, mail.Change(Mail{Welcome: "ada"}, queue.EnqueueOptions{}))
 	check(err)
 	check(tx.Commit())
 

@@ -103,7 +103,7 @@ func TestFailedSyncIsUncertain(t *testing.T) {
 
 		// Hold the lock until two calls wait, so that they share the commit.
 		tx := begin(t, s.db.path)
-		must(t, errOf(s.EnqueueTx(t.Context(), tx, "q", message("x"))))
+		must(t, errOf(s.EnqueueTx(t.Context(), tx, queue.EnqueueChange{Queue: "q", Message: message("x")})))
 		f = fault{op: "sync", err: syscall.ENOSPC}
 		first := background(func() error { return s.add("b") })
 		synctest.Wait()
@@ -147,7 +147,7 @@ func TestOversizedEnqueueDoesNotFailItsBatch(t *testing.T) {
 		s := openOn(t, openSQL(t, path, "_pragma=max_page_count(1)"), nil)
 		must(t, s.add("a"))
 		tx := begin(t, s.db.path)
-		must(t, errOf(s.EnqueueTx(ctx, tx, "q", message("x"))))
+		must(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: message("x")})))
 		large := background(func() error { return errOf(s.Enqueue(ctx, "q", sized(1<<16))) })
 		drain := background(func() error { return claimAndAck(ctx, s) })
 		synctest.Wait()

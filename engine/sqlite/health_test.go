@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -19,11 +21,11 @@ import (
 // details.
 func wantHealth(t *testing.T, s *Store, want ...string) (text string) {
 	t.Helper()
-	h, err := s.Health(t.Context(), queue.HealthOptions{MaxWait: queue.MaxLease})
+	h, err := s.Health(t.Context(), queue.HealthOptions{MaxWait: rules.MaxLease})
 	must(t, err)
 	var got []string
 	for _, f := range h.Findings {
-		if f.Code != queue.FindingClock { // the tests move the clock to the files' times
+		if f.Code != diag.FindingClock { // the tests move the clock to the files' times
 			got = append(got, fmt.Sprint(f.Severity, " ", f.Code))
 			text += f.Detail + "\n"
 		}

@@ -8,13 +8,11 @@ import (
 
 	"example.com/holdfast/engine/sqlite/internal/tables"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
-var (
-	_ queue.Store    = (*Store)(nil)
-	_ queue.Resolver = (*Store)(nil)
-)
+var _ queue.Store = (*Store)(nil)
 
 // Options configures a store. The zero value is valid. A value out of range
 // returns queue.ErrInvalid.
@@ -65,8 +63,8 @@ func (o Options) checked() (Options, error) {
 	case o.PollInterval < 0:
 		return o, fmt.Errorf("PollInterval is %v, want 0 or more: %w", o.PollInterval, queue.ErrInvalid)
 	}
-	o.MaxPayloadBytes = cmp.Or(o.MaxPayloadBytes, queue.DefaultMaxPayloadBytes)
-	o.MaxPayloadDepth = cmp.Or(o.MaxPayloadDepth, queue.DefaultMaxPayloadDepth)
+	o.MaxPayloadBytes = cmp.Or(o.MaxPayloadBytes, rules.DefaultMaxPayloadBytes)
+	o.MaxPayloadDepth = cmp.Or(o.MaxPayloadDepth, rules.DefaultMaxPayloadDepth)
 	o.BusyTimeout = cmp.Or(o.BusyTimeout, 10*time.Second)
 	if o.Now != nil {
 		o.PollInterval = cmp.Or(o.PollInterval, pollWithoutEvents)
@@ -103,13 +101,3 @@ func (s *Store) Verify(ctx context.Context) error {
 // valid. The *sql.DB stays open, unless Options.CloseDB is set. Close may be called
 // more than once.
 func (s *Store) Close() error { return s.db.close() }
-
-// CollectGarbage implements [queue.Collector]. It does nothing: SQLite reuses the
-// pages of finished messages.
-func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }
-
-// WaitGarbage implements [queue.Collector]. It blocks until ctx ends.
-func (s *Store) WaitGarbage(ctx context.Context) error {
-	<-ctx.Done()
-	return ctx.Err()
-}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -20,7 +21,7 @@ func TestWhileAnotherConnectionHoldsTheLock(t *testing.T) {
 		due.Delay = time.Second
 		must(t, errOf(s.Enqueue(ctx, "q", due)))
 		tx := begin(t, s.db.path)
-		must(t, errOf(s.EnqueueTx(ctx, tx, "q", message("b"))))
+		must(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: message("b")})))
 
 		other := openStore(t, s.db.path, nil)
 		patient, closed := background(func() error { return s.add("c") }), background(func() error { return other.add("closed") })
@@ -49,7 +50,7 @@ func TestWaitersWake(t *testing.T) {
 		"other handle": {func(t *testing.T, s *Store) { must(t, openStore(t, s.db.path, nil).add("a")) }, time.Second},
 		"EnqueueTx": {func(t *testing.T, s *Store) {
 			tx := begin(t, s.db.path)
-			must(t, errOf(s.EnqueueTx(t.Context(), tx, "q", message("a"))))
+			must(t, errOf(s.EnqueueTx(t.Context(), tx, queue.EnqueueChange{Queue: "q", Message: message("a")})))
 			must(t, tx.Commit())
 		}, time.Second},
 	} {
@@ -104,7 +105,7 @@ func TestMissingPayloadFailsItsMessage(t *testing.T) {
 	if must(t, err); len(got.Damaged) != 1 || len(got.Deliveries) != 1 || got.Deliveries[0].Receipt.ID != "b" {
 		t.Fatalf("got %+v, want a damaged and b delivered", got)
 	}
-	must(t, s.Purge(t.Context(), "a", queue.PurgeOptions{}))
+	must(t, byname.Purge(t.Context(), s, "a", queue.PurgeOptions{}))
 }
 
 // The driver panics if a connection runs out of memory.
@@ -118,7 +119,7 @@ func TestLargestPayloadFitsInMemory(t *testing.T) {
 	must(t, errOf(s.EnqueueBatch(t.Context(), "q", batch)))
 	tx := begin(t, s.db.path)
 	for _, m := range batch {
-		must(t, errOf(s.EnqueueTx(t.Context(), tx, "q", m)))
+		must(t, errOf(s.EnqueueTx(t.Context(), tx, queue.EnqueueChange{Queue: "q", Message: m})))
 	}
 	must(t, tx.Commit())
 	got, err := s.Claim(t.Context(), "q", queue.ClaimOptions{Max: 2})

@@ -7,6 +7,7 @@ import (
 
 	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/engine/sqlite"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -26,7 +27,7 @@ type Options struct {
 var redisOpeners = openers[*redis.Store, redis.Options]{redis.Open, redis.Create, redis.OpenOrCreate}
 
 // openDatabase opens a store in SQLite or Redis.
-func openDatabase(ctx context.Context, m mode, u URL, o *Options) (Store, error) {
+func openDatabase(ctx context.Context, m mode, u URL, o *Options) (queue.Store, error) {
 	if u.engine == SQLite {
 		return openSQLite(ctx, m, u.path, o)
 	}

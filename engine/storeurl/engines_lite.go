@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -16,7 +17,7 @@ type Options struct {
 	File *holdfast.Options
 }
 
-func openDatabase(_ context.Context, _ mode, u URL, _ *Options) (Store, error) {
+func openDatabase(_ context.Context, _ mode, u URL, _ *Options) (queue.Store, error) {
 	return nil, fmt.Errorf("this program was built without the %s engine; use a directory as the store, or build it without -tags holdfast_lite: %w",
 		u.engine, errors.ErrUnsupported)
 }

@@ -9,34 +9,25 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A Store is an open store. Its dynamic type is the engine's own *Store, so a
-// type assertion reaches the methods of one engine.
-type Store interface {
-	queue.Store
-	queue.Resolver
-
-	// ID returns the identifier that the store's receipts carry.
-	ID() string
-}
-
-// Open opens an existing store and never creates one.
+// Open opens an existing store and never creates one. The result is the engine's
+// own *Store, so a type assertion reaches the methods of one engine.
 //
 // Errors include [queue.ErrInvalid] for a bad URL, [queue.ErrNoStore],
 // [queue.ErrVersion], [queue.ErrUnsafe], [queue.ErrDenied] and
 // [queue.ErrUnavailable], and [errors.ErrUnsupported] for an engine that the
 // build omits. They contain no password.
-func Open(ctx context.Context, url string, o *Options) (Store, error) {
+func Open(ctx context.Context, url string, o *Options) (queue.Store, error) {
 	return open(ctx, openExisting, url, o)
 }
 
 // Create creates a store, which is durable on return, and opens it. It returns
 // [queue.ErrExists] if there is one already, and otherwise fails as Open does.
-func Create(ctx context.Context, url string, o *Options) (Store, error) {
+func Create(ctx context.Context, url string, o *Options) (queue.Store, error) {
 	return open(ctx, createNew, url, o)
 }
 
 // OpenOrCreate opens a store, creating it first if there is none.
-func OpenOrCreate(ctx context.Context, url string, o *Options) (Store, error) {
+func OpenOrCreate(ctx context.Context, url string, o *Options) (queue.Store, error) {
 	return open(ctx, openOrCreate, url, o)
 }
 
@@ -50,9 +41,9 @@ const (
 )
 
 // openers holds those functions of one engine, in the order of the modes.
-type openers[S Store, O any] [3]func(context.Context, string, *O) (S, error)
+type openers[S queue.Store, O any] [3]func(context.Context, string, *O) (S, error)
 
-func (f openers[S, O]) open(ctx context.Context, m mode, location string, o *O) (Store, error) {
+func (f openers[S, O]) open(ctx context.Context, m mode, location string, o *O) (queue.Store, error) {
 	s, err := f[m](ctx, location, o)
 	if err != nil {
 		return nil, err // s is a nil pointer, which would make a non-nil Store
@@ -62,7 +53,7 @@ func (f openers[S, O]) open(ctx context.Context, m mode, location string, o *O) 
 
 var fileOpeners = openers[*holdfast.Store, holdfast.Options]{holdfast.Open, holdfast.Create, holdfast.OpenOrCreate}
 
-func open(ctx context.Context, m mode, url string, o *Options) (Store, error) {
+func open(ctx context.Context, m mode, url string, o *Options) (queue.Store, error) {
 	u, err := Parse(url)
 	if err != nil {
 		return nil, err

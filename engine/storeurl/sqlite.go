@@ -24,7 +24,7 @@ import (
 const sqliteIdleConns = 5
 
 // openSQLite opens a store on a connection pool of its own.
-func openSQLite(ctx context.Context, m mode, path string, o *Options) (Store, error) {
+func openSQLite(ctx context.Context, m mode, path string, o *Options) (queue.Store, error) {
 	driver, err := sqliteDriver(o.SQLiteDriver)
 	if err != nil {
 		return nil, err

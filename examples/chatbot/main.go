@@ -75,15 +75,11 @@ func (b *bot) receive(ctx context.Context) error {
 	}
 	var changes []queue.Change
 	for _, u := range updates {
-		m, err := b.inbox.Message(u, queue.EnqueueOptions{
+		changes = append(changes, b.inbox.Change(u, queue.EnqueueOptions{
 			Key:      fmt.Sprint("chat-", u.Chat),
 			Unique:   fmt.Sprint(u.ID),
 			IfExists: queue.Keep,
-		})
-		if err != nil {
-			return err
-		}
-		changes = append(changes, queue.EnqueueChange{Queue: name, Message: m})
+		}))
 		cursor = fmt.Sprint(u.ID)
 	}
 	changes = append(changes, queue.CursorChange{Queue: name, Cursor: cursor})

@@ -79,21 +79,17 @@ func run(ctx context.Context, url string) (int, error) {
 // enqueue adds the whole flow in one commit and returns its parent. If an
 // earlier run has added it, enqueue returns that parent instead.
 func enqueue(ctx context.Context, store queue.Store) (queue.Ref, error) {
-	flow := queue.Flow{Queue: "totals", Message: queue.Message{
-		Payload:   []byte(`{}`),
+	parts := queue.New[Range](store, "parts")
+	var children []queue.Flow
+	for from := 0; from < limit; from += partSize {
+		children = append(children, parts.Flow(Range{from, min(from+partSize, limit)}, queue.EnqueueOptions{}))
+	}
+	flow := queue.New[struct{}](store, "totals").Flow(struct{}{}, queue.EnqueueOptions{
 		Unique:    fmt.Sprint("primes below ", limit),
 		UniqueFor: time.Hour,
 		IfExists:  queue.Keep,
 		Retention: 2 * time.Hour, // the result must outlast the unique key
-	}}
-	parts := queue.New[Range](store, "parts")
-	for from := 0; from < limit; from += partSize {
-		m, err := parts.Message(Range{from, min(from+partSize, limit)}, queue.EnqueueOptions{})
-		if err != nil {
-			return queue.Ref{}, err
-		}
-		flow.Children = append(flow.Children, queue.Flow{Queue: parts.Name(), Message: m})
-	}
+	}, children...)
 	enqueued, err := store.EnqueueFlow(ctx, flow)
 	if err != nil {
 		return queue.Ref{}, err

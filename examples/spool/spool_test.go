@@ -19,6 +19,7 @@ import (
 
 	"example.com/holdfast/examples/internal/exampletest"
 	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -88,11 +89,11 @@ func TestLongOutage(t *testing.T) {
 	var requests atomic.Int64
 	c := drain(t, setUp(t, []string{"a"}, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body) // or curl waits a second for 100 Continue
-		if requests.Add(1) <= queue.DefaultMaxFailures {
+		if requests.Add(1) <= rules.DefaultMaxFailures {
 			panic(http.ErrAbortHandler)
 		}
 	}))
-	if c.Retried != queue.DefaultMaxFailures || c.Completed != 1 {
+	if c.Retried != rules.DefaultMaxFailures || c.Completed != 1 {
 		t.Errorf("counters = %+v, want a retry for each dropped request, and 1 completed", c)
 	}
 }

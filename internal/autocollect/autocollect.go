@@ -31,7 +31,7 @@ const reportEvery = time.Minute
 // Start collects in a new goroutine: at once, at the interval, and whenever
 // WaitGarbage returns. It continues after errors, until ctx ends or stop is
 // called. stop waits for the goroutine.
-func Start(ctx context.Context, store queue.Collector, o Options) (stop func()) {
+func Start(ctx context.Context, store queue.Store, o Options) (stop func()) {
 	if o.Draw == nil {
 		o.Draw = func(most time.Duration) time.Duration { return rand.N(most + 1) }
 	}
@@ -53,7 +53,7 @@ func Start(ctx context.Context, store queue.Collector, o Options) (stop func()) 
 
 type loop struct {
 	Options
-	store queue.Collector
+	store queue.Store
 
 	freed                 int64     // not reported yet
 	lastFreed, lastFailed time.Time // when each was reported

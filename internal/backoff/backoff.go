@@ -4,10 +4,11 @@ package backoff
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/worker"
 )
 
 // Default returns the delay that a worker with the default RetryPolicy would
@@ -22,5 +23,6 @@ func Default(ctx context.Context, s queue.Store, r queue.Receipt) time.Duration 
 			failures -= min(failures, e.Uncounted+e.Expiries)
 		}
 	}
-	return worker.DefaultDelay(failures)
+	longest := min(rules.DefaultBase<<min(failures, 20), rules.DefaultMaxDelay)
+	return max(time.Millisecond, rand.N(longest+1))
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -12,14 +13,14 @@ func (q *queueTx) blocker(id string, s Slot, m *Message) queue.Blocker {
 	case m.leased():
 		return queue.Blocker{}
 	case m != s.front():
-		return queue.Blocker{Reason: queue.BlockedByGeneration, Message: queue.Ref{Queue: q.name, ID: id, Generation: s.front().Generation}}
+		return queue.Blocker{Reason: diag.BlockedByGeneration, Message: queue.Ref{Queue: q.name, ID: id, Generation: s.front().Generation}}
 	case m.waiting():
-		return queue.Blocker{Reason: queue.BlockedByChildren, Message: q.firstLiveChild(m)}
+		return queue.Blocker{Reason: diag.BlockedByChildren, Message: q.firstLiveChild(m)}
 	case q.tx.stateOf(m) == queue.Scheduled:
 		return queue.Blocker{Reason: m.delayReason(), Until: time.UnixMilli(m.NotBefore)}
 	case m.State == queue.Blocked:
 		p := keyPrefix(q.name, m.Key)
-		return q.blockedBy(queue.BlockedByKey, q.tx.entries(p, p+rankAbsent, 1))
+		return q.blockedBy(diag.BlockedByKey, q.tx.entries(p, p+rankAbsent, 1))
 	}
 	return q.claimBlocker(m)
 }
@@ -29,24 +30,24 @@ func (q *queueTx) claimBlocker(m *Message) queue.Blocker {
 	allowed, refill := q.allowance()
 	switch {
 	case q.importing():
-		return queue.Blocker{Reason: queue.BlockedByImport}
+		return queue.Blocker{Reason: diag.BlockedByImport}
 	case q.Paused:
-		return queue.Blocker{Reason: queue.BlockedByPause}
+		return queue.Blocker{Reason: diag.BlockedByPause}
 	case refill != 0:
-		return queue.Blocker{Reason: queue.BlockedByRate, Until: time.UnixMilli(refill)}
+		return queue.Blocker{Reason: diag.BlockedByRate, Until: time.UnixMilli(refill)}
 	case allowed == 0:
-		return q.blockedBy(queue.BlockedByConcurrency, q.tx.oldest(q.inStates(queue.Processing), 0, 1))
+		return q.blockedBy(diag.BlockedByConcurrency, q.tx.oldest(q.inStates(queue.Processing), 0, 1))
 	}
 	if first := q.prioritized(1); first != nil {
 		if _, other := q.resolve(first[0]); other.meta().Priority > m.meta().Priority {
-			return q.blockedBy(queue.BlockedByPriority, first)
+			return q.blockedBy(diag.BlockedByPriority, first)
 		}
 	}
-	return queue.Blocker{Reason: queue.BlockedByWorkers}
+	return queue.Blocker{Reason: diag.BlockedByWorkers}
 }
 
 // blockedBy returns a blocker that names the message of the first entry.
-func (q *queueTx) blockedBy(reason queue.BlockReason, entries []indexEntry) queue.Blocker {
+func (q *queueTx) blockedBy(reason string, entries []indexEntry) queue.Blocker {
 	if entries == nil {
 		abortIf(inconsistent("a message in queue %s waits for another that is not indexed (%s)", q.name, reason))
 	}
@@ -54,14 +55,14 @@ func (q *queueTx) blockedBy(reason queue.BlockReason, entries []indexEntry) queu
 	return queue.Blocker{Reason: reason, Message: queue.Ref{Queue: q.name, ID: entries[0].id, Generation: m.Generation}}
 }
 
-func (m *Message) delayReason() queue.BlockReason {
+func (m *Message) delayReason() string {
 	switch m.Returned {
 	case "":
-		return queue.BlockedBySchedule
+		return diag.BlockedBySchedule
 	case unhandled:
-		return queue.BlockedByKind
+		return diag.BlockedByKind
 	}
-	return queue.BlockedByBackoff
+	return diag.BlockedByBackoff
 }
 
 func (q *queueTx) firstLiveChild(parent *Message) queue.Ref {

@@ -122,7 +122,7 @@ func (q *queueTx) dropChild(name string) {
 }
 
 // cancelChild cancels a live child. A child that has failed or is being removed
-// gets no marker, so its children are visited at once. queue.MaxFlowMessages
+// gets no marker, so its children are visited at once. rules.MaxFlowMessages
 // bounds that work.
 func (tx *Tx) cancelChild(child Note) {
 	q := tx.queue(child.Queue)

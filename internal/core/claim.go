@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -146,7 +147,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	tx, m := q.tx, *s.front()
 	payload, damage := tx.payloadOf(q.name, id, m.Payload)
 	if damage != "" {
-		m.LastError = queue.CutError("damaged payload: " + damage)
+		m.LastError = rules.CutError("damaged payload: " + damage)
 		q.Counters.Damaged++
 		tx.damaged++
 		out.Damaged = append(out.Damaged, &queue.DamagedError{Queue: q.name, ID: id, FailedName: q.giveUp(id, s, m), Reason: damage})

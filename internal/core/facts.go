@@ -3,6 +3,7 @@ package core
 import (
 	"slices"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -57,7 +58,7 @@ func (tx *Tx) storeFacts() StoreFacts {
 		}
 	}
 	seen := map[string]bool{}
-	for _, e := range tx.dueEntries(tickIndex, queue.MaxClaim) {
+	for _, e := range tx.dueEntries(tickIndex, rules.MaxClaim) {
 		if name := queueOf(e); !seen[name] {
 			seen[name] = true
 			out.Ticks = append(out.Ticks, DueTick{name, e.id, timeOf(e)})

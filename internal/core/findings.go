@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -40,7 +41,7 @@ func (j judge) overdue(at int64) queue.Severity {
 }
 
 func (j judge) clock() {
-	f := queue.Finding{Code: queue.FindingClock, Severity: queue.Warning}
+	f := queue.Finding{Code: diag.FindingClock, Severity: queue.Warning}
 	switch {
 	case max(1, j.Now) < j.Created:
 		f.Severity = queue.Problem
@@ -64,7 +65,7 @@ func (j judge) tick(t DueTick) {
 		return
 	}
 	j.Add(queue.Finding{
-		Code: queue.FindingOverdueTicks, Severity: j.overdue(t.Due), Queue: t.Queue, Since: time.UnixMilli(t.Due),
+		Code: diag.FindingOverdueTicks, Severity: j.overdue(t.Due), Queue: t.Queue, Since: time.UnixMilli(t.Due),
 		Detail: fmt.Sprintf("the periodic message %s has been due for %s, and nobody has fired it", t.Name, seconds(j.age(t.Due))),
 		Remedy: "start a worker: holdfast work " + t.Queue + " -- COMMAND",
 	})
@@ -79,7 +80,7 @@ func (j judge) queue(q QueueFacts) {
 			kinds[i] = strconv.Quote(q.Kinds[i])
 		}
 		j.Add(queue.Finding{
-			Code: queue.FindingUnhandledKind, Severity: j.overdue(q.UnhandledSince), Queue: q.Name, Since: optionalTime(q.UnhandledSince),
+			Code: diag.FindingUnhandledKind, Severity: j.overdue(q.UnhandledSince), Queue: q.Name, Since: optionalTime(q.UnhandledSince),
 			Detail: fmt.Sprintf("workers had no handler for %s; kinds include %s", counted(q.Unhandled, "message"), strings.Join(kinds, ", ")),
 			Remedy: "start a worker that handles these kinds, or cancel the messages; this lists the queue: holdfast ls " + q.Name,
 		})
@@ -94,7 +95,7 @@ func (j judge) waiting(q QueueFacts) {
 	s := q.Status
 	f := queue.Finding{Severity: queue.Warning, Queue: q.Name}
 	if s.Importing {
-		f.Code, f.Detail = queue.FindingImporting, "an import is open, so the queue refuses all other changes"
+		f.Code, f.Detail = diag.FindingImporting, "an import is open, so the queue refuses all other changes"
 		f.Remedy = "wait for holdfast import-v1; if it was interrupted, run it again"
 		j.Add(f)
 		return
@@ -111,18 +112,18 @@ func (j judge) waiting(q QueueFacts) {
 	}
 	switch limit := uint64(s.Settings.Concurrency); {
 	case s.Paused:
-		f.Code, f.Detail = queue.FindingPaused, waited+"; the queue is paused"
+		f.Code, f.Detail = diag.FindingPaused, waited+"; the queue is paused"
 		f.Remedy = "resume it: holdfast resume " + q.Name
 	case limit > 0 && s.Processing >= limit:
-		f.Code, f.Detail = queue.FindingLimited, fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)
+		f.Code, f.Detail = diag.FindingLimited, fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)
 		f.Remedy = "raise the limit, or check what is taking so long: holdfast ls " + q.Name + " --state processing"
 	case q.RateLimited:
 		return // the limit is working, and the wait has a known end
 	case s.Processing > s.Overdue:
-		f.Code, f.Detail = queue.FindingUnclaimed, waited+"; the workers are busy or stuck"
+		f.Code, f.Detail = diag.FindingUnclaimed, waited+"; the workers are busy or stuck"
 		f.Remedy = "add workers, or check what is taking so long: holdfast ls " + q.Name + " --state processing"
 	default:
-		f.Code, f.Detail = queue.FindingUnclaimed, waited
+		f.Code, f.Detail = diag.FindingUnclaimed, waited
 		f.Remedy = "start a worker: holdfast work " + q.Name + " -- COMMAND"
 	}
 	j.Add(f)
@@ -131,7 +132,7 @@ func (j judge) waiting(q QueueFacts) {
 func (j judge) leases(q QueueFacts) {
 	if n := q.Status.Overdue; n > 0 {
 		j.Add(queue.Finding{
-			Code: queue.FindingOverdueLeases, Severity: j.overdue(q.OverdueSince), Queue: q.Name, Since: time.UnixMilli(q.OverdueSince),
+			Code: diag.FindingOverdueLeases, Severity: j.overdue(q.OverdueSince), Queue: q.Name, Since: time.UnixMilli(q.OverdueSince),
 			Detail: fmt.Sprintf("nobody has reaped %s; the first ended %s ago", counted(n, "expired lease"), seconds(max(0, j.age(q.OverdueSince)))),
 			Remedy: "start a worker, which reaps them, or run: holdfast reap " + q.Name,
 		})
@@ -142,7 +143,7 @@ func (j judge) leases(q QueueFacts) {
 			severity = queue.Problem
 		}
 		j.Add(queue.Finding{
-			Code: queue.FindingClock, Severity: severity, Queue: q.Name,
+			Code: diag.FindingClock, Severity: severity, Queue: q.Name,
 			Detail: fmt.Sprintf("%s was leased while the clock was ahead, so its lease ends at least %s too late", q.LeaseAhead, seconds(-j.age(q.LeasedAt))),
 			Remedy: "if its worker is gone, reap it by its receipt, which this prints: holdfast show " + q.Name + " " + q.LeaseAhead,
 		})

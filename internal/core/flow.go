@@ -3,12 +3,13 @@ package core
 import (
 	"fmt"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
 // A parent counts its children in its Meta, and has a note for each. A child
 // that ends updates its note and the counts, whatever the number of children. A
-// failure climbs at most queue.MaxFlowDepth levels.
+// failure climbs at most rules.MaxFlowDepth levels.
 
 // waiting reports whether m must not be claimed because of its children.
 func (m *Message) waiting() bool { return m.meta().LiveChildren > 0 && m.Attempts == 0 }
@@ -123,7 +124,7 @@ func (q *queueTx) childEnded(m *Message, n Note) {
 	if n.State == queue.Failed {
 		failed.LastError = fmt.Sprintf("child %s/%s failed: %s", q.name, n.ID, n.Error)
 	}
-	failed.LastError = queue.CutError(failed.LastError)
+	failed.LastError = rules.CutError(failed.LastError)
 	pq := q.tx.queue(ref.Queue)
 	pq.giveUp(ref.ID, pq.slot(ref.ID), failed)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -133,9 +134,9 @@ func TestInterleavedRemovalsLeaveNoParentWaiting(t *testing.T) {
 						must(f.Retry(ctx, d.Receipt, queue.RetryOptions{MaxFailures: 1}))
 					}
 				case kind < 8:
-					err = f.Reprocess(ctx, id, queue.ReprocessOptions{})
+					err = byname.Reprocess(ctx, f, id, queue.ReprocessOptions{})
 				case kind < 9:
-					err = f.Purge(ctx, id, queue.PurgeOptions{})
+					err = byname.Purge(ctx, f, id, queue.PurgeOptions{})
 				case kind < 11:
 					_, err = f.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: name, ID: id}})
 				default:
@@ -175,7 +176,7 @@ func TestCancelReachesChildrenBehindARunningGeneration(t *testing.T) {
 	f := newFixture(t)
 	f.putFailed("a")
 	must(f.EnqueueFlow(ctx, node("q", "a", node("q", "child"))))
-	f.is(f.Reprocess(ctx, "a", queue.ReprocessOptions{}), nil)
+	f.is(byname.Reprocess(ctx, f, "a", queue.ReprocessOptions{}), nil)
 	f.load("a")
 	f.equal(must(f.Cancel(ctx, queue.Ref{Queue: "q", ID: "a"})), true)
 	f.equal(f.counts(), Counts{Processing: 1})

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -114,7 +115,7 @@ func indexKeys(keys []string, name string, s Slot) []string {
 			rank = rankAbsent
 		}
 		if p := m.meta().Priority; p > 0 && m.State == queue.Ready {
-			keys = append(keys, prefix(priorityIndex, name)+number(int64(queue.MaxPriority-p))+" "+seq)
+			keys = append(keys, prefix(priorityIndex, name)+number(int64(rules.MaxPriority-p))+" "+seq)
 		}
 		if m.State == queue.Scheduled && m.DelayedAt != 0 {
 			keys = append(keys, timeKey(delayIndex, m.DelayedAt, name, seq))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -76,18 +77,18 @@ func (l *Lease) endedAt(now Instant) int64 {
 }
 
 // leaseEnded returns why a lease may be reaped, or "" if it may not.
-func (tx *Tx) leaseEnded(l *Lease) (queue.ReapCause, error) {
+func (tx *Tx) leaseEnded(l *Lease) (string, error) {
 	expired := l.Expired(tx.Now)
 	switch {
 	case expired && l.Deadline != 0:
-		return queue.ByDeadline, nil
+		return diag.ByDeadline, nil
 	case expired: // the holder ran before a reboot
-		return queue.ByWorkerDeath, nil
+		return diag.ByWorkerDeath, nil
 	}
 	if dead, err := tx.holderDead(l.Holder); !dead || err != nil {
 		return "", err
 	}
-	return queue.ByWorkerDeath, nil
+	return diag.ByWorkerDeath, nil
 }
 
 func (tx *Tx) holderDead(holder string) (bool, error) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -82,7 +83,7 @@ func (tx *Tx) show(name, id string) (out []queue.Entry, err error) {
 }
 
 // list returns a page of live messages, starting at the sequence number from.
-// It examines at most queue.MaxClaim messages that do not match the filter.
+// It examines at most rules.MaxClaim messages that do not match the filter.
 func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
 	page := queue.Page{Revision: tx.Revision(), Confirmed: !tx.Unconfirmed}
 	q := tx.queue(name)
@@ -93,7 +94,7 @@ func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
 			_, m := q.resolve(e)
 			match := !q.hides(m.State) && (o.State == "" || tx.stateOf(m) == o.State)
 			switch {
-			case match && len(page.Entries) == o.Limit, skipped == queue.MaxClaim:
+			case match && len(page.Entries) == o.Limit, skipped == rules.MaxClaim:
 				page.Next = strconv.FormatUint(from-1, 10)
 				return page
 			case match:
@@ -142,7 +143,7 @@ func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.P
 			_, _, f = tx.resolveFailed(key)
 		}
 		match := !tx.queue(f.Queue).hides(queue.Failed) && (o.Key == "" || f.Message.Key == o.Key)
-		if match && len(page.Entries) == o.Limit || skipped == queue.MaxClaim {
+		if match && len(page.Entries) == o.Limit || skipped == rules.MaxClaim {
 			page.Next = last
 			break
 		}

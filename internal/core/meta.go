@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -66,6 +68,6 @@ func (x *Meta) isRoot() bool { return x.Children > 0 && x.Parent.ID == "" }
 
 func (x *Meta) valid() bool {
 	return x == nil || min(x.Priority, x.Position, x.LiveChildren, x.FailedChildren) >= 0 && min(x.Retention, x.UniqueFor) >= 0 &&
-		x.Priority <= queue.MaxPriority && x.LiveChildren+x.FailedChildren <= x.Children && x.Children < queue.MaxFlowMessages &&
-		(x.Parent == queue.Ref{} || x.Parent.Check() == nil && x.Parent.Generation != "")
+		x.Priority <= rules.MaxPriority && x.LiveChildren+x.FailedChildren <= x.Children && x.Children < rules.MaxFlowMessages &&
+		(x.Parent == queue.Ref{} || validate.Ref(x.Parent) == nil && x.Parent.Generation != "")
 }

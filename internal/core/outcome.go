@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -56,7 +57,7 @@ func (q *queueTx) recordOutcome(m *Message, n Note) {
 func (q *queueTx) retained(m *Message, n Note) Note {
 	retention := cmp.Or(m.meta().Retention, q.Settings.Retention)
 	if m.meta().Awaited {
-		retention = max(retention, queue.WaitRetention.Milliseconds())
+		retention = max(retention, rules.WaitRetention.Milliseconds())
 	}
 	if n.Expires = n.EndedAt + retention; retention == 0 || n.Expires <= q.tx.Now.Millis() || q.Removal == deleteQueue {
 		return Note{}
@@ -144,7 +145,7 @@ func (tx *Tx) await(ref queue.Ref) queue.Outcome {
 	q, out := tx.queue(ref.Queue), tx.outcome(ref)
 	if out.State.Live() {
 		s := q.slot(ref.ID)
-		if m := s.selected(out.Ref.Generation)[0]; !m.meta().Awaited && m.meta().Retention < queue.WaitRetention.Milliseconds() {
+		if m := s.selected(out.Ref.Generation)[0]; !m.meta().Awaited && m.meta().Retention < rules.WaitRetention.Milliseconds() {
 			q.writeSlot(ref.ID, s, s.replace(m, m.edited(func(x *Meta) { x.Awaited = true })))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -69,7 +70,7 @@ func (q *queueTx) putPeriodic(name string, p Periodic) {
 func (tx *Tx) setPeriodic(queueName, name string, p Periodic) (next int64, err error) {
 	q := tx.writable(queueName)
 	old, exists := q.periodic(name)
-	if !exists && q.Counts.Periodic >= queue.MaxPeriodic {
+	if !exists && q.Counts.Periodic >= rules.MaxPeriodic {
 		return 0, tooManyPeriodic(queueName)
 	}
 	if old.Timing == p.Timing && !tx.tooFarAhead(old.PlannedAt) {
@@ -93,7 +94,7 @@ func (tx *Tx) deletePeriodic(queueName, name string) error {
 
 func (tx *Tx) listPeriodic(queueName string) (list []NamedPeriodic) {
 	if q := tx.queue(queueName); q.Removal != deleteQueue {
-		for _, name := range q.names(periodicTable, "", queue.MaxPeriodic) {
+		for _, name := range q.names(periodicTable, "", rules.MaxPeriodic) {
 			p, _ := q.periodic(name)
 			list = append(list, NamedPeriodic{queueName, name, p})
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -16,7 +17,7 @@ func (f *fixture) setHourly(name any) error {
 
 func TestTicksAreBoundedAndResume(t *testing.T) {
 	f := newFixture(t)
-	for i := range queue.MaxPeriodic {
+	for i := range rules.MaxPeriodic {
 		f.is(f.setHourly(i), nil)
 	}
 	f.is(f.setHourly("more"), queue.ErrInvalid)
@@ -26,7 +27,7 @@ func TestTicksAreBoundedAndResume(t *testing.T) {
 	f.is(f.reap(), errInjected)
 	f.equal(f.counts(), Counts{Ready: maxTicks})
 	f.is(f.reap(), nil)
-	f.equal(f.counts(), Counts{Ready: queue.MaxPeriodic})
+	f.equal(f.counts(), Counts{Ready: rules.MaxPeriodic})
 }
 
 func TestSlowWorkerDoesNotRepeatATick(t *testing.T) {

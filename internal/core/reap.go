@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -75,14 +77,14 @@ func (tx *Tx) reapOne(r queue.Receipt, maxExpiries uint64) (queue.Returned, erro
 	if !s.Claimed.leased() {
 		return queue.Returned{}, stale(r, r.Attempt, reaped)
 	}
-	return q.expire(r.ID, s, queue.ByOperator, maxExpiries), nil
+	return q.expire(r.ID, s, diag.ByOperator, maxExpiries), nil
 }
 
 // expire returns a leased message to the queue, or fails it after maxExpiries,
 // so that a message that kills its workers does not circulate forever.
-func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries uint64) queue.Returned {
+func (q *queueTx) expire(id string, s Slot, cause string, maxExpiries uint64) queue.Returned {
 	m, lease := *s.Claimed, *s.Claimed.Lease
-	if cause == queue.ByWorkerDeath {
+	if cause == diag.ByWorkerDeath {
 		lease.Holder = "" // only another process can extend it now
 	}
 	m.Returned, m.Lease = reaped, &lease
@@ -100,7 +102,7 @@ func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries u
 	if m.LastError != "" {
 		reason += "; last error: " + m.LastError
 	}
-	m.LastError = queue.CutError(reason)
+	m.LastError = rules.CutError(reason)
 	out.FailedName = q.giveUp(id, s, m)
 	return out
 }

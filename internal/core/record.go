@@ -6,6 +6,8 @@ import (
 	"iter"
 	"strings"
 
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -178,7 +180,7 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 		return decode(unmarshal, func(f Failed) bool { return f.Message != nil && f.Message.valid(true) })
 	case queueTable:
 		return decode(unmarshal, func(q Queue) bool {
-			return q.Next <= MaxNumber && (q.Removal == "" || removals[q.Removal] != nil) && q.Settings.public().Check() == nil
+			return q.Next <= MaxNumber && (q.Removal == "" || removals[q.Removal] != nil) && validate.Settings(q.Settings.public()) == nil
 		})
 	case noteTable:
 		return decode(unmarshal, func(n Note) bool { return n != Note{} && n.Expires >= 0 })
@@ -215,7 +217,7 @@ func decode[T any](unmarshal func(any) error, valid func(T) bool) (any, error) {
 func (m *Message) valid(failed bool) bool {
 	p := m.Payload
 	return p != nil && p.Size > 0 && p.Offset >= 0 && max(p.Size, p.Offset) <= MaxNumber &&
-		m.Generation != "" && m.Meta.valid() && 0 <= m.DelayedAt && m.DelayedAt <= m.NotBefore && queue.CheckText("key", m.Key) == nil &&
+		m.Generation != "" && m.Meta.valid() && 0 <= m.DelayedAt && m.DelayedAt <= m.NotBefore && rules.CheckText("key", m.Key) == nil &&
 		max(m.Seq, m.Attempts, m.Uncounted, m.Expiries) <= MaxNumber && m.Uncounted+m.Expiries <= m.Attempts &&
 		(!m.leased() || m.failures() > 0) && (m.Returned != reaped || m.Expiries > 0) &&
 		new(Counts).of(m.State) != nil && (m.State == queue.Failed) == failed && (m.State == queue.Processing) == m.leased()

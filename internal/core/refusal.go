@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -67,7 +68,7 @@ func flowFailed(root queue.Ref, namespace, failedName string) error {
 }
 
 func tooManyPeriodic(name string) error {
-	return fmt.Errorf("queue %s has %d periodic messages; delete one or use another queue: %w", name, queue.MaxPeriodic, queue.ErrTooLarge)
+	return fmt.Errorf("queue %s has %d periodic messages; delete one or use another queue: %w", name, rules.MaxPeriodic, queue.ErrTooLarge)
 }
 
 func unfinishedRemoval(name string) error {

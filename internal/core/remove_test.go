@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -35,11 +36,11 @@ func TestInterruptedRemoval(t *testing.T) {
 				f.is(f.check(), nil)
 
 				// Reads already show the final result.
-				status, all := f.status(), queue.ListOptions{Limit: queue.MaxClaim}
+				status, all := f.status(), queue.ListOptions{Limit: rules.MaxClaim}
 				f.equal(f.counts(), left)
 				f.equal(len(must(f.List(ctx, "q", all)).Entries), int(left.Processing))
 				f.equal(len(must(f.ListFailed(ctx, queue.FailedFilter{}, all)).Entries), int(left.Failed))
-				f.equal(errOf(f.ShowFailed(ctx, "99", queue.FailedFilter{})) == nil, left.Failed > 0)
+				f.equal(errOf(f.LookupFailed(ctx, "99", queue.FailedFilter{})) == nil, left.Failed > 0)
 				f.equal(len(must(f.Peek(ctx, "q", 1))), 0)
 				f.is(errOf(f.Show(ctx, "q", fmt.Sprint(2*n-1))), queue.ErrNotFound)
 				f.is(f.WaitDue(ctx), context.DeadlineExceeded)

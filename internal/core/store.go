@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"example.com/holdfast/queue"
 )
@@ -139,4 +140,18 @@ func run[T any](ctx context.Context, s *Client, op *Op, apply func(*Tx) (T, erro
 		return zero, err
 	}
 	return out, nil
+}
+
+// CollectGarbage implements queue.Store for an engine with nothing to collect.
+func (s *Client) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }
+
+// WaitGarbage implements queue.Store for an engine with nothing to collect.
+func (s *Client) WaitGarbage(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// Resolve implements queue.Store for an engine whose commits are never uncertain.
+func (s *Client) Resolve(context.Context, *queue.UncertainError) (committed bool, err error) {
+	return false, fmt.Errorf("the commit does not belong to this store: %w", queue.ErrInvalid)
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -17,43 +19,44 @@ import (
 // records its needs in op. It runs before the store is locked.
 func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error) {
 	kind := Settle
+	change = validate.Dereference(change)
 	switch c := change.(type) {
 	case queue.EnqueueChange:
 		c.Message, err = s.prepareMessage(op, c.Message)
-		change, kind, err = c, Enqueue, cmp.Or(queue.CheckQueue(c.Queue), err)
+		change, kind, err = c, Enqueue, cmp.Or(rules.CheckQueue(c.Queue), err)
 	case queue.ClaimChange:
-		c.Options, err = c.Options.Checked()
-		change, kind, err = c, Grow, cmp.Or(queue.CheckQueue(c.Queue), err)
+		c.Options, err = validate.ClaimOptions(c.Options)
+		change, kind, err = c, Grow, cmp.Or(rules.CheckQueue(c.Queue), err)
 	case queue.LoadChange:
-		c.Options, err = c.Options.Checked()
-		change, kind, err = c, Grow, cmp.Or(queue.CheckQueue(c.Queue), queue.CheckID(c.ID), err)
+		c.Options, err = validate.LoadOptions(c.Options)
+		change, kind, err = c, Grow, cmp.Or(rules.CheckQueue(c.Queue), rules.CheckID(c.ID), err)
 	case queue.AckChange:
-		op.Acks, err = true, cmp.Or(c.Receipt.Check(), queue.CheckResult(c.Result), op.addInline(len(c.Result)))
-	case queue.FlowChange:
-		c.Flow, err = s.prepareFlow(op, c.Flow, 1, len(op.Payloads))
+		op.Acks, err = true, cmp.Or(rules.CheckReceipt(c.Receipt), validate.Result(c.Result), op.addInline(len(c.Result)))
+	case queue.Flow:
+		c, err = s.prepareFlow(op, c, 1, len(op.Payloads))
 		change, kind = c, Enqueue
 	case queue.CancelChange:
-		err = c.Ref.Check()
+		err = validate.Ref(c.Ref)
 	case queue.RunNowChange:
-		kind, err = Grow, c.Ref.Check()
+		kind, err = Grow, validate.Ref(c.Ref)
 	case queue.ReleaseChange:
-		_, err = c.Options.Checked()
-		err = cmp.Or(c.Receipt.Check(), err)
+		_, err = validate.ReleaseOptions(c.Options)
+		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.RetryChange:
-		c.Options, err = c.Options.Checked()
-		change, err = c, cmp.Or(c.Receipt.Check(), err)
+		c.Options, err = validate.RetryOptions(c.Options)
+		change, err = c, cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.ExtendChange:
-		c.Lease, err = queue.CheckLease(c.Lease)
-		change, err = c, cmp.Or(c.Receipt.Check(), err, queue.CheckProgress(c.Progress))
+		c.Lease, err = validate.Lease(c.Lease)
+		change, err = c, cmp.Or(rules.CheckReceipt(c.Receipt), err, validate.Progress(c.Progress))
 	case queue.FailChange:
-		c.Options, err = c.Options.Checked()
-		change, err = c, cmp.Or(c.Receipt.Check(), err)
+		c.Options, err = validate.FailOptions(c.Options)
+		change, err = c, cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.ReplacePayloadChange:
 		c.Payload, err = s.preparePayload(op, c.Payload)
-		change, kind, err = c, Grow, cmp.Or(c.Receipt.Check(), err)
+		change, kind, err = c, Grow, cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.ReapChange:
-		c.MaxExpiries = cmp.Or(c.MaxExpiries, queue.DefaultMaxExpiries)
-		change, op.Reaps, err = c, true, c.Receipt.Check()
+		c.MaxExpiries = cmp.Or(c.MaxExpiries, rules.DefaultMaxExpiries)
+		change, op.Reaps, err = c, true, rules.CheckReceipt(c.Receipt)
 	case queue.ReprocessChange:
 		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
 		change, kind, err = c, Grow, checkFailed(c.Options.Namespace, c.FailedName)
@@ -61,7 +64,7 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
 		change, err = c, checkFailed(c.Options.Namespace, c.FailedName)
 	case queue.CursorChange:
-		kind, err = Grow, cmp.Or(queue.CheckQueue(c.Queue), queue.CheckCursor(c.Cursor))
+		kind, err = Grow, cmp.Or(rules.CheckQueue(c.Queue), rules.CheckCursor(c.Cursor))
 	default:
 		err = fmt.Errorf("unsupported change of type %T: %w", c, queue.ErrInvalid)
 	}
@@ -70,7 +73,7 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 }
 
 func (s *Client) prepareMessage(op *Op, m queue.Message) (_ queue.Message, err error) {
-	if err := m.Check(); err != nil {
+	if err := validate.Message(m); err != nil {
 		return m, err
 	}
 	if m.ID == "" {
@@ -81,7 +84,7 @@ func (s *Client) prepareMessage(op *Op, m queue.Message) (_ queue.Message, err e
 		m.ID = id.String()
 	}
 	if m.Unique != "" {
-		m.Unique, m.UniqueFor = digest(m.Unique), cmp.Or(m.UniqueFor, queue.DefaultUniqueFor)
+		m.Unique, m.UniqueFor = digest(m.Unique), cmp.Or(m.UniqueFor, rules.DefaultUniqueFor)
 	}
 	for name, value := range m.Headers {
 		if err := op.addInline(len(name) + len(value)); err != nil {
@@ -95,15 +98,15 @@ func (s *Client) prepareMessage(op *Op, m queue.Message) (_ queue.Message, err e
 // prepareFlow returns a prepared copy of f. first is the position of the root
 // in op.Payloads.
 func (s *Client) prepareFlow(op *Op, f queue.Flow, depth, first int) (_ queue.Flow, err error) {
-	if depth > queue.MaxFlowDepth || len(op.Payloads)-first == queue.MaxFlowMessages {
-		reason := fmt.Sprintf("must not make a flow of more than %d messages or %d levels", queue.MaxFlowMessages, queue.MaxFlowDepth)
+	if depth > rules.MaxFlowDepth || len(op.Payloads)-first == rules.MaxFlowMessages {
+		reason := fmt.Sprintf("must not make a flow of more than %d messages or %d levels", rules.MaxFlowMessages, rules.MaxFlowDepth)
 		return f, &queue.FieldError{Field: "Children", Reason: reason, Err: queue.ErrTooLarge}
 	}
 	if x := f.Message.IfExists; x == queue.Replace || x == queue.Keep && depth > 1 {
 		return f, invalidField("IfExists", "must be refuse in a flow, or keep for its root")
 	}
 	f.Message, err = s.prepareMessage(op, f.Message)
-	if err := cmp.Or(queue.CheckQueue(f.Queue), err); err != nil {
+	if err := cmp.Or(rules.CheckQueue(f.Queue), err); err != nil {
 		return f, err
 	}
 	f.Children = slices.Clone(f.Children)
@@ -127,7 +130,7 @@ func (op *Op) addInline(n int) error {
 }
 
 func (s *Client) preparePayload(op *Op, payload []byte) ([]byte, error) {
-	if err := queue.CheckPayload(payload, s.maxBytes, s.maxDepth); err != nil {
+	if err := rules.CheckPayload(payload, s.maxBytes, s.maxDepth); err != nil {
 		return nil, err
 	}
 	op.Payloads = append(op.Payloads, len(payload))
@@ -135,7 +138,7 @@ func (s *Client) preparePayload(op *Op, payload []byte) ([]byte, error) {
 }
 
 func checkFailed(namespace, name string) error {
-	return cmp.Or(queue.CheckNamespace(namespace), queue.CheckFailedName(name))
+	return cmp.Or(rules.CheckNamespace(namespace), rules.CheckFailedName(name))
 }
 
 // apply runs the transition for a prepared change.
@@ -143,8 +146,8 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 	switch c := change.(type) {
 	case queue.EnqueueChange:
 		out.Enqueued, err = tx.enqueue(c.Queue, c.Message, Meta{})
-	case queue.FlowChange:
-		out.Flow, err = tx.enqueueFlow(c.Flow, queue.Ref{}, 0, nil)
+	case queue.Flow:
+		out.Flow, err = tx.enqueueFlow(c, queue.Ref{}, 0, nil)
 	case queue.CancelChange:
 		out.Cancelling, err = tx.cancel(c.Ref)
 	case queue.RunNowChange:
@@ -181,8 +184,8 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 
 // Update implements queue.Store.
 func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue.Applied, err error) {
-	if len(changes) > queue.MaxUpdate {
-		return nil, fmt.Errorf("an update has %d changes, the limit is %d: %w", len(changes), queue.MaxUpdate, queue.ErrTooLarge)
+	if len(changes) > rules.MaxUpdate {
+		return nil, fmt.Errorf("an update has %d changes, the limit is %d: %w", len(changes), rules.MaxUpdate, queue.ErrTooLarge)
 	}
 	op, prepared := &Op{}, make([]queue.Change, len(changes))
 	for i, c := range changes {

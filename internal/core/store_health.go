@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -28,12 +30,12 @@ type StatusFunc func(context.Context, queue.StatusOptions) (queue.Status, error)
 
 // Examine returns the findings that follow from the records, which are the same
 // on every engine. It only reads. A store that cannot be read is a finding; the
-// errors are those of queue.Inspector.Health.
+// errors are those of queue.Store.Health.
 func Examine(ctx context.Context, r Runner, status StatusFunc, o queue.HealthOptions) (*Report, error) {
 	if err := CheckQueues(o.Queues); err != nil {
 		return nil, err
 	}
-	if o.MaxWait < 0 || o.MaxWait > queue.MaxLease {
+	if o.MaxWait < 0 || o.MaxWait > rules.MaxLease {
 		return nil, invalidField("MaxWait", fmt.Sprintf("is %v, must be from 0 to 100 years", o.MaxWait))
 	}
 	report := &Report{}
@@ -59,7 +61,7 @@ func (r *Report) examine(ctx context.Context, s *Client, status StatusFunc, o qu
 	if err != nil {
 		return err
 	}
-	j := judge{r, facts, cmp.Or(o.MaxWait, queue.DefaultMaxWait)}
+	j := judge{r, facts, cmp.Or(o.MaxWait, rules.DefaultMaxWait)}
 	j.clock()
 	for _, t := range facts.Ticks {
 		if len(o.Queues) == 0 || slices.Contains(names, t.Queue) {
@@ -92,7 +94,7 @@ const maxExplained = 10
 func (r *Report) explainUnclaimed(ctx context.Context, s *Client) error {
 	explained := 0
 	for i, f := range r.Findings {
-		if f.Code != queue.FindingUnclaimed || explained == maxExplained {
+		if f.Code != diag.FindingUnclaimed || explained == maxExplained {
 			continue
 		}
 		explained++
@@ -101,7 +103,7 @@ func (r *Report) explainUnclaimed(ctx context.Context, s *Client) error {
 			return err
 		}
 		if err != nil {
-			f.Code, f.Severity = queue.FindingUnreadable, queue.Problem
+			f.Code, f.Severity = diag.FindingUnreadable, queue.Problem
 			f.Detail = "every claim fails: " + err.Error()
 			f.Remedy = "check the disk and the permissions, and run: holdfast verify"
 			r.Findings[i] = f
@@ -116,13 +118,13 @@ func (r *Report) AddError(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil || errors.Is(err, queue.ErrInvalid) || errors.Is(err, queue.ErrClosed) {
 		return err
 	}
-	code, remedy := queue.FindingUnavailable, "run holdfast verify and follow its advice"
+	code, remedy := diag.FindingUnavailable, "run holdfast verify and follow its advice"
 	switch {
 	case errors.Is(err, queue.ErrFull):
-		code, remedy = queue.FindingLowSpace, "free some space on the store's disk"
+		code, remedy = diag.FindingLowSpace, "free some space on the store's disk"
 	case errors.Is(err, queue.ErrUnavailable):
 		remedy = "check that the server is running and can be reached"
-	case errors.Is(err, queue.ErrCopying):
+	case errors.Is(err, ErrCopying):
 		remedy = "wait for holdfast copy, or run it again"
 	case errors.Is(err, queue.ErrReplaced):
 		remedy = "check that the store is in its place, then restart this program"

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
 // Outcome implements queue.Store.
 func (s *Client) Outcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
-	return read(ctx, s, ref.Check(), call("outcome", ref), func(tx *Tx) (queue.Outcome, error) {
+	return read(ctx, s, validate.Ref(ref), call("outcome", ref), func(tx *Tx) (queue.Outcome, error) {
 		tx.queue(ref.Queue).catchUp(0)
 		return tx.outcome(ref), nil
 	})
@@ -20,7 +22,7 @@ func (s *Client) Outcome(ctx context.Context, ref queue.Ref) (queue.Outcome, err
 // PrepareWait is the first half of WaitOutcome: it selects the generation and
 // has its outcome retained. It returns the present outcome.
 func PrepareWait(ctx context.Context, s *Client, ref queue.Ref) (queue.Outcome, error) {
-	if err := ref.Check(); err != nil {
+	if err := validate.Ref(ref); err != nil {
 		return queue.Outcome{}, err
 	}
 	out, err := run(ctx, s, &Op{Kind: Settle, Call: call("await", ref)}, func(tx *Tx) (queue.Outcome, error) { return tx.await(ref), nil }, nil)
@@ -50,11 +52,11 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 
 // CheckReceipts validates the argument of WaitCancelled.
 func CheckReceipts(receipts []queue.Receipt) error {
-	if n := len(receipts); n < 1 || n > queue.MaxClaim {
-		return fmt.Errorf("got %d receipts, want 1 to %d: %w", n, queue.MaxClaim, queue.ErrInvalid)
+	if n := len(receipts); n < 1 || n > rules.MaxClaim {
+		return fmt.Errorf("got %d receipts, want 1 to %d: %w", n, rules.MaxClaim, queue.ErrInvalid)
 	}
 	for _, r := range receipts {
-		if err := r.Check(); err != nil {
+		if err := rules.CheckReceipt(r); err != nil {
 			return err
 		}
 	}
@@ -92,7 +94,7 @@ func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (o
 // Children implements queue.Store.
 func (s *Client) Children(ctx context.Context, ref queue.Ref) (out []queue.Outcome, _ error) {
 	for {
-		page, err := read(ctx, s, ref.Check(), call("children", ref, len(out)), func(tx *Tx) (childrenPage, error) {
+		page, err := read(ctx, s, validate.Ref(ref), call("children", ref, len(out)), func(tx *Tx) (childrenPage, error) {
 			return tx.children(ref, len(out))
 		})
 		if err != nil {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core/cron"
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -19,11 +21,11 @@ func invalidField(field, reason string) error {
 
 func (s *Client) checkPeriodic(p queue.Periodic) error {
 	switch m := p.Message; {
-	case len(p.Name) > maxPeriodicName || queue.CheckID(p.Name) != nil:
+	case len(p.Name) > maxPeriodicName || rules.CheckID(p.Name) != nil:
 		return invalidField("Name", fmt.Sprintf("must be a valid ID of at most %d bytes", maxPeriodicName))
 	case (p.Cron == "") == (p.Every == 0):
 		return invalidField("Cron", "or Every must be set, but not both")
-	case p.Cron == "" && (p.Every < time.Second || p.Every > queue.MaxLease || p.Every%time.Millisecond != 0):
+	case p.Cron == "" && (p.Every < time.Second || p.Every > rules.MaxLease || p.Every%time.Millisecond != 0):
 		return invalidField("Every", fmt.Sprintf("is %v, must be whole milliseconds from 1s to 100 years", p.Every))
 	case !m.NotBefore.IsZero() || m.Delay != 0 || m.Unique != "" || m.IfExists != queue.Refuse:
 		return invalidField("Message", "must not set NotBefore, Delay, Unique or IfExists")
@@ -32,8 +34,8 @@ func (s *Client) checkPeriodic(p queue.Periodic) error {
 			return err
 		}
 	}
-	return cmp.Or(queue.CheckQueue(p.Queue), p.Message.Check(),
-		queue.CheckPayload(p.Message.Payload, min(s.maxBytes, queue.MaxInlineBytes), s.maxDepth))
+	return cmp.Or(rules.CheckQueue(p.Queue), validate.Message(p.Message),
+		rules.CheckPayload(p.Message.Payload, min(s.maxBytes, rules.MaxInlineBytes), s.maxDepth))
 }
 
 // parse returns a function that finds the first tick after a time. An interval
@@ -78,7 +80,7 @@ func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, 
 
 // DeletePeriodic implements queue.Store.
 func (s *Client) DeletePeriodic(ctx context.Context, queueName, name string) error {
-	if err := cmp.Or(queue.CheckQueue(queueName), queue.CheckID(name)); err != nil {
+	if err := cmp.Or(rules.CheckQueue(queueName), rules.CheckID(name)); err != nil {
 		return err
 	}
 	return Run(ctx, s.runner, &Op{Kind: Settle, Call: call("deletePeriodic", queueName, name), Apply: func(tx *Tx) error {
@@ -88,7 +90,7 @@ func (s *Client) DeletePeriodic(ctx context.Context, queueName, name string) err
 
 // ListPeriodic implements queue.Store.
 func (s *Client) ListPeriodic(ctx context.Context, name string) (out []queue.Periodic, _ error) {
-	list, err := read(ctx, s, queue.CheckQueue(name), call("listPeriodic", name), func(tx *Tx) ([]NamedPeriodic, error) {
+	list, err := read(ctx, s, rules.CheckQueue(name), call("listPeriodic", name), func(tx *Tx) ([]NamedPeriodic, error) {
 		return tx.listPeriodic(name), nil
 	})
 	for _, p := range list {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -21,7 +23,7 @@ func read[T any](ctx context.Context, s *Client, invalid error, c Call, apply fu
 // CheckQueues returns the error for the first invalid queue name.
 func CheckQueues(names []string) error {
 	for _, name := range names {
-		if err := queue.CheckQueue(name); err != nil {
+		if err := rules.CheckQueue(name); err != nil {
 			return err
 		}
 	}
@@ -29,8 +31,8 @@ func CheckQueues(names []string) error {
 }
 
 func checkLimit(limit int) error {
-	if limit < 1 || limit > queue.MaxClaim {
-		return fmt.Errorf("the limit is %d, want 1 to %d: %w", limit, queue.MaxClaim, queue.ErrInvalid)
+	if limit < 1 || limit > rules.MaxClaim {
+		return fmt.Errorf("the limit is %d, want 1 to %d: %w", limit, rules.MaxClaim, queue.ErrInvalid)
 	}
 	return nil
 }
@@ -39,7 +41,7 @@ const defaultPage = 100
 
 // Cursor implements queue.Store.
 func (s *Client) Cursor(ctx context.Context, name string) (string, error) {
-	return read(ctx, s, queue.CheckQueue(name), call("cursor", name), func(tx *Tx) (string, error) {
+	return read(ctx, s, rules.CheckQueue(name), call("cursor", name), func(tx *Tx) (string, error) {
 		q, _ := tx.queue(name).visible()
 		return q.Cursor, nil
 	})
@@ -47,7 +49,7 @@ func (s *Client) Cursor(ctx context.Context, name string) (string, error) {
 
 // Peek implements queue.Store.
 func (s *Client) Peek(ctx context.Context, name string, n int) ([]queue.Entry, error) {
-	err := cmp.Or(queue.CheckQueue(name), checkLimit(n))
+	err := cmp.Or(rules.CheckQueue(name), checkLimit(n))
 	return read(ctx, s, err, call("peek", name, n), func(tx *Tx) ([]queue.Entry, error) {
 		return tx.peek(name, n), nil
 	})
@@ -55,7 +57,7 @@ func (s *Client) Peek(ctx context.Context, name string, n int) ([]queue.Entry, e
 
 // Show implements queue.Store.
 func (s *Client) Show(ctx context.Context, name, id string) ([]queue.Entry, error) {
-	err := cmp.Or(queue.CheckQueue(name), queue.CheckID(id))
+	err := cmp.Or(rules.CheckQueue(name), rules.CheckID(id))
 	return read(ctx, s, err, call("show", name, id), func(tx *Tx) ([]queue.Entry, error) {
 		return tx.show(name, id)
 	})
@@ -75,7 +77,7 @@ func (s *Client) List(ctx context.Context, name string, o queue.ListOptions) (qu
 		from = last + 1
 	}
 	o.Limit = cmp.Or(o.Limit, defaultPage)
-	err := cmp.Or(queue.CheckQueue(name), checkLimit(o.Limit), queue.CheckText("key", o.Key))
+	err := cmp.Or(rules.CheckQueue(name), checkLimit(o.Limit), rules.CheckText("key", o.Key))
 	return read(ctx, s, err, call("list", name, from, o), func(tx *Tx) (queue.Page, error) {
 		return tx.list(name, from, o), nil
 	})
@@ -87,9 +89,9 @@ func (s *Client) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.L
 		return queue.Page{}, fmt.Errorf("state %q does not apply to failed messages: %w", o.State, queue.ErrInvalid)
 	}
 	o.Limit = cmp.Or(o.Limit, defaultPage)
-	err := cmp.Or(checkLimit(o.Limit), queue.CheckNamespace(f.Namespace), queue.CheckText("key", o.Key), checkFailedCursor(f, o.After))
+	err := cmp.Or(checkLimit(o.Limit), rules.CheckNamespace(f.Namespace), rules.CheckText("key", o.Key), checkFailedCursor(f, o.After))
 	if f.Queue != "" {
-		err = cmp.Or(err, queue.CheckQueue(f.Queue))
+		err = cmp.Or(err, rules.CheckQueue(f.Queue))
 	}
 	return read(ctx, s, err, call("listFailed", f, o), func(tx *Tx) (queue.Page, error) {
 		return tx.listFailed(f, o), nil
@@ -113,8 +115,8 @@ func invalidCursor(cursor string) error {
 	return fmt.Errorf("the cursor %.200q is not from an earlier page: %w", cursor, queue.ErrInvalid)
 }
 
-// ShowFailed implements queue.Store.
-func (s *Client) ShowFailed(ctx context.Context, name string, f queue.FailedFilter) (queue.Entry, error) {
+// LookupFailed implements queue.Store.
+func (s *Client) LookupFailed(ctx context.Context, name string, f queue.FailedFilter) (queue.Entry, error) {
 	return read(ctx, s, checkFailed(f.Namespace, name), call("showFailed", f.Namespace, name), func(tx *Tx) (queue.Entry, error) {
 		return tx.showFailed(f.Namespace, name)
 	})
@@ -129,7 +131,7 @@ func (s *Client) Status(ctx context.Context, o queue.StatusOptions) (queue.Statu
 
 // Wait implements queue.Store.
 func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, error) {
-	if err := o.Check(); err != nil {
+	if err := validate.WaitOptions(o); err != nil {
 		return queue.Status{}, err
 	}
 	var out queue.Status

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -19,7 +21,7 @@ func (s *Client) Enqueue(ctx context.Context, name string, m queue.Message) (que
 
 // EnqueueFlow implements queue.Store.
 func (s *Client) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
-	out, err := s.change(ctx, queue.FlowChange{Flow: f})
+	out, err := s.change(ctx, f)
 	return out.Flow, err
 }
 
@@ -64,21 +66,9 @@ func (s *Client) ReplacePayload(ctx context.Context, r queue.Receipt, payload []
 	return err
 }
 
-// Reprocess implements queue.Store.
-func (s *Client) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
-	_, err := s.change(ctx, queue.ReprocessChange{FailedName: name, Options: o})
-	return err
-}
-
-// Purge implements queue.Store.
-func (s *Client) Purge(ctx context.Context, name string, o queue.PurgeOptions) error {
-	_, err := s.change(ctx, queue.PurgeChange{FailedName: name, Options: o})
-	return err
-}
-
 // EnqueueBatch implements queue.Store.
 func (s *Client) EnqueueBatch(ctx context.Context, name string, messages []queue.Message) ([]queue.Enqueued, error) {
-	if err := queue.CheckQueue(name); err != nil || len(messages) == 0 {
+	if err := rules.CheckQueue(name); err != nil || len(messages) == 0 {
 		return nil, err
 	}
 	op, prepared := &Op{Kind: Enqueue}, make([]queue.Message, len(messages))
@@ -101,8 +91,8 @@ func (s *Client) EnqueueBatch(ctx context.Context, name string, messages []queue
 
 // Claim implements queue.Store.
 func (s *Client) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {
-	o, err := o.Checked()
-	if err := cmp.Or(queue.CheckQueue(name), err); err != nil {
+	o, err := validate.ClaimOptions(o)
+	if err := cmp.Or(rules.CheckQueue(name), err); err != nil {
 		return queue.Claimed{}, err
 	}
 	// Keep going if a transaction reached its work limit before a deliverable
@@ -145,7 +135,7 @@ func (s *Client) Load(ctx context.Context, name, id string, o queue.LoadOptions)
 
 // Reap implements queue.Store.
 func (s *Client) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
-	o, err := o.Checked()
+	o, err := validate.ReapOptions(o)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +170,7 @@ func (s *Client) DeleteQueue(ctx context.Context, name string) (uint64, error) {
 }
 
 func (s *Client) remove(ctx context.Context, name string, removal Removal) (uint64, error) {
-	if err := queue.CheckQueue(name); err != nil {
+	if err := rules.CheckQueue(name); err != nil {
 		return 0, err
 	}
 	type step struct {
@@ -213,7 +203,7 @@ func (s *Client) Resume(ctx context.Context, name string) error {
 
 // SetFailedNamespace implements queue.Store.
 func (s *Client) SetFailedNamespace(ctx context.Context, name, namespace string) error {
-	if err := queue.CheckNamespace(namespace); err != nil {
+	if err := rules.CheckNamespace(namespace); err != nil {
 		return err
 	}
 	return s.configure(ctx, name, call("setNamespace", name, namespace), func(q *Queue) { q.Namespace = namespace })
@@ -221,7 +211,7 @@ func (s *Client) SetFailedNamespace(ctx context.Context, name, namespace string)
 
 // Configure implements queue.Store.
 func (s *Client) Configure(ctx context.Context, name string, settings queue.Settings, only ...queue.Setting) error {
-	if err := settings.Check(); err != nil {
+	if err := validate.Settings(settings); err != nil {
 		return err
 	}
 	all := []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting, queue.RateSetting}
@@ -238,7 +228,7 @@ func (s *Client) Configure(ctx context.Context, name string, settings queue.Sett
 }
 
 func (s *Client) configure(ctx context.Context, name string, c Call, change func(*Queue)) error {
-	if err := queue.CheckQueue(name); err != nil {
+	if err := rules.CheckQueue(name); err != nil {
 		return err
 	}
 	return Run(ctx, s.runner, &Op{Kind: Grow, Call: c, Apply: func(tx *Tx) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -49,7 +50,7 @@ type Transfer interface {
 
 	// Import stores the records and replaces the marker old, in one commit. An
 	// empty old requires an empty store. While a store has a marker, all calls
-	// except these two return queue.ErrCopying.
+	// except these two return ErrCopying.
 	//
 	// Import derives states, counts and indexes. Messages must have no lease. A
 	// nil Value deletes a record.
@@ -95,7 +96,7 @@ func (tx *Tx) refuseIfCopying() {
 		return
 	}
 	if _, copying := get[string](tx, copyKey); copying {
-		abortIf(queue.ErrCopying)
+		abortIf(ErrCopying)
 	}
 	tx.notCopying = true
 }
@@ -278,3 +279,7 @@ func Cancellations(records []Record) (notes []Record) {
 	}
 	return notes
 }
+
+// ErrCopying is returned by the destination of "holdfast copy" until the copy
+// is verified.
+var ErrCopying = rules.Subclass("the store holds an unfinished copy; wait for holdfast copy, or run it again", queue.ErrNeedsOperator)

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -18,11 +20,11 @@ func TestEveryReadErrorRollsBack(t *testing.T) {
 		func() error { return errOf(f.List(ctx, "q", queue.ListOptions{})) },
 		func() error { return errOf(f.ListFailed(ctx, queue.FailedFilter{Queue: "q"}, queue.ListOptions{})) },
 		func() error {
-			return f.write(func(tx *Tx) error { return errOf(tx.reap(must(queue.ReapOptions{}.Checked()))) })
+			return f.write(func(tx *Tx) error { return errOf(tx.reap(must(validate.ReapOptions(queue.ReapOptions{})))) })
 		},
 		f.reap, // only sweeps
 		func() error { return errOf(f.Children(ctx, queue.Ref{Queue: "q", ID: "parent"})) },
-		func() error { return f.Reprocess(ctx, "lost", queue.ReprocessOptions{}) },
+		func() error { return byname.Reprocess(ctx, f, "lost", queue.ReprocessOptions{}) },
 		func() error { return errOf(f.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "q", ID: "live"}})) },
 		func() error {
 			return errOf(f.EnqueueBatch(ctx, "q", []queue.Message{message("new", "k", 0), message("head", "", 0)}))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -14,7 +15,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 	switch kind := p.IntN(36); {
 	case kind >= 33 && p.extended:
 		f := p.flow(0)
-		return queue.FlowChange{Flow: f}, "EnqueueFlow", []any{f}
+		return f, "EnqueueFlow", []any{f}
 	case kind >= 31:
 		c := queue.CancelChange{Ref: p.ref()}
 		return c, "Cancel", []any{c.Ref}
@@ -67,10 +68,16 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 	case kind < 28:
 		o := queue.ReprocessOptions{Namespace: p.namespace(), WithoutChildren: p.flip()}
 		c := queue.ReprocessChange{FailedName: p.failedName(), Options: o}
-		return c, "Reprocess", []any{c.FailedName, c.Options}
+		if p.IntN(3) == 0 {
+			return c, "Reprocess", []any{p.ref()}
+		}
+		return c, "Update", []any{c}
 	case kind < 29:
 		c := queue.PurgeChange{FailedName: p.failedName(), Options: queue.PurgeOptions{Namespace: p.namespace()}}
-		return c, "Purge", []any{c.FailedName, c.Options}
+		if p.IntN(3) == 0 {
+			return c, "Purge", []any{p.ref()}
+		}
+		return c, "Update", []any{c}
 	}
 	c := queue.CursorChange{Queue: name, Cursor: pick(p, p.text(), "\x00\n")}
 	return c, "Update", []any{c}
@@ -147,7 +154,7 @@ func (p *program) ref() queue.Ref {
 }
 
 func (p *program) periodicName() string { return pick(p, "9", "10") }
-func (p *program) priority() int        { return pick(p, 0, 0, 1, 2, queue.MaxPriority) }
+func (p *program) priority() int        { return pick(p, 0, 0, 1, 2, rules.MaxPriority) }
 func (p *program) value() []byte        { return []byte(pick(p, "", "null", "1.0", `{"é": [ ]}`, `"\/"`)) }
 
 func (p *program) retention() time.Duration {

@@ -81,6 +81,7 @@ func methodsOf(t reflect.Type) (methods []reflect.Method) {
 		switch {
 		case m.Name == "Update":
 			methods = append(methods, slices.Repeat([]reflect.Method{m}, 12)...)
+		case m.Name == "CollectGarbage": // its result depends on the engine
 		case m.Type.NumIn() > 0:
 			methods = append(methods, m)
 		}
@@ -95,7 +96,7 @@ var storeMethods = methodsOf(reflect.TypeFor[queue.Store]())
 func (p *program) extremeCall(m reflect.Method) extremeCall {
 	texts := []string{p.queue(), p.id()}
 	switch m.Name {
-	case "Reprocess", "Purge", "ShowFailed":
+	case "LookupFailed":
 		texts[0] = recent(p, p.failedNames)
 	case "DeletePeriodic":
 		texts[1] = p.periodicName()
@@ -245,13 +246,9 @@ func compareExtreme(want, got *program) error {
 // merges calls puts both kinds in one batch.
 func (p *program) disturb() error {
 	const goroutines = 4
-	methods := storeMethods
-	if _, ok := p.store.(queue.Resolver); ok {
-		methods = slices.Concat(methods, slices.Repeat(methodsOf(reflect.TypeFor[queue.Resolver]()), 3))
-	}
 	calls := make(chan extremeCall, concurrentCalls)
 	for range concurrentCalls {
-		calls <- p.extremeCall(pick(p, methods...))
+		calls <- p.extremeCall(pick(p, storeMethods...))
 	}
 	close(calls)
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -22,7 +23,7 @@ type faultyAck struct {
 }
 
 func (s *faultyAck) Ack(ctx context.Context, r queue.Receipt) error {
-	if r.Check() != nil {
+	if rules.CheckReceipt(r) != nil {
 		return s.fault(ctx, s)
 	}
 	if strings.HasPrefix(r.Queue, "bystander") && s.broken.Load() {
@@ -63,7 +64,7 @@ func TestExtremeCallsCoverEveryChange(t *testing.T) {
 	for range 1000 {
 		seen[p.valid(reflect.TypeFor[queue.Change](), "").Elem().Type().Name()] = true
 	}
-	declared := regexp.MustCompile(`func \((\w+)\) change\(\)`).FindAllSubmatch(source, -1)
+	declared := regexp.MustCompile(`func \(c (\w+)\) change\(\)`).FindAllSubmatch(source, -1)
 	if len(declared) != len(seen) {
 		t.Errorf("package queue declares %d types of change, but the calls use only %v", len(declared), seen)
 	}

@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
 // overLimit is longer than any list that every engine accepts.
-const overLimit = queue.MaxUpdate + 1
+const overLimit = rules.MaxUpdate + 1
 
 var extremeStrings = []string{
 	"", " ", "\t", "\n", "\x00", "\xff", "\xff\xff", "a b", "a\tb", "a\x00b", "a\xc3", "\u009b", "\u2028", "\U0010ffff", "\ufffd",
@@ -19,19 +20,19 @@ var extremeStrings = []string{
 	"0", "-1", "007", "9007199254740991", "9007199254740992", "18446744073709551615",
 	"ready", "failed", "rate", "UTC", "Local", "../UTC", "@daily", "* * * * *", "0 0 30 2 *", "*/0 * * * *",
 	"*/9223372036854775807 * * * *", strings.Repeat("0,", 1<<15) + "0 * * * *",
-	strings.Repeat("x", 100), strings.Repeat("x", queue.MaxNameBytes), strings.Repeat("x", queue.MaxNameBytes+1),
-	strings.Repeat(`"`, queue.MaxNameBytes), strings.Repeat("x/", queue.MaxQueueBytes/2-1) + "xx",
-	strings.Repeat("\x00", queue.MaxCursorBytes), strings.Repeat("é", 1<<17),
+	strings.Repeat("x", 100), strings.Repeat("x", rules.MaxNameBytes), strings.Repeat("x", rules.MaxNameBytes+1),
+	strings.Repeat(`"`, rules.MaxNameBytes), strings.Repeat("x/", rules.MaxQueueBytes/2-1) + "xx",
+	strings.Repeat("\x00", rules.MaxCursorBytes), strings.Repeat("é", 1<<17),
 }
 
 var extremeIntegers = []int64{
-	math.MinInt64, math.MinInt32, -1, 0, 1, 2, 3, queue.MaxPriority, queue.MaxPriority + 1, queue.MaxClaim, queue.MaxClaim + 1,
+	math.MinInt64, math.MinInt32, -1, 0, 1, 2, 3, rules.MaxPriority, rules.MaxPriority + 1, rules.MaxClaim, rules.MaxClaim + 1,
 	math.MaxInt32, math.MaxInt32 + 1, 1<<53 - 1, 1 << 53, 1<<53 + 1, math.MaxInt64,
 }
 
 var extremeDurations = []time.Duration{
 	math.MinInt64, -time.Second, -2, -1, 0, 1, time.Millisecond - 1, time.Millisecond, time.Second,
-	queue.MaxLease - 1, queue.MaxLease, queue.MaxLease + 1, math.MaxInt64,
+	rules.MaxLease - 1, rules.MaxLease, rules.MaxLease + 1, math.MaxInt64,
 }
 
 var extremeTimes = []time.Time{
@@ -43,8 +44,8 @@ var extremeTimes = []time.Time{
 
 var extremeBytes = [][]byte{
 	nil, {}, {0}, {0xff}, []byte(" "), []byte("0"), []byte("1 1"), []byte("1e999999"), []byte(`"\ud800"`), []byte("\"\xff\""), []byte(`"\u0000"`),
-	nested(queue.DefaultMaxPayloadDepth), nested(queue.DefaultMaxPayloadDepth + 1), nested(1 << 16),
-	digits(queue.MaxProgressBytes), digits(queue.MaxProgressBytes + 1), digits(queue.MaxInlineBytes), digits(queue.MaxInlineBytes + 1),
+	nested(rules.DefaultMaxPayloadDepth), nested(rules.DefaultMaxPayloadDepth + 1), nested(1 << 16),
+	digits(rules.MaxProgressBytes), digits(rules.MaxProgressBytes + 1), digits(rules.MaxInlineBytes), digits(rules.MaxInlineBytes + 1),
 }
 
 func nested(depth int) []byte { return []byte(strings.Repeat("[", depth) + strings.Repeat("]", depth)) }
@@ -107,12 +108,15 @@ func (p *program) mutate(v reflect.Value) (long bool) {
 	case *[]byte:
 		*x = pick(p, extremeBytes...)
 		return false
+	case *error: // Message.Err
+		*x = queue.ErrInvalidPayload
+		return false
 	case *map[string]string:
 		*x = p.extremeMap()
 		return false
 	case *queue.Flow:
 		if p.IntN(8) == 0 {
-			*x = deepFlow(*x, pick(p, queue.MaxFlowDepth-1, queue.MaxFlowDepth, 10000))
+			*x = deepFlow(*x, pick(p, rules.MaxFlowDepth-1, rules.MaxFlowDepth, 10000))
 			return false
 		}
 	case *queue.Receipt:
@@ -225,7 +229,7 @@ func (p *program) extremeMap() map[string]string {
 		m[pick(p, "name", pick(p, extremeStrings...))] = pick(p, extremeStrings...)
 		return m
 	}
-	for i := range pick(p, 0, queue.MaxHeaders, queue.MaxHeaders+1, overLimit) {
+	for i := range pick(p, 0, rules.MaxHeaders, rules.MaxHeaders+1, overLimit) {
 		m[fmt.Sprint(i)] = ""
 	}
 	return m

@@ -202,7 +202,8 @@ func (p *program) read() {
 	case 1:
 		p.call("Show", name, p.id())
 	case 2:
-		p.call("ShowFailed", p.failedName(), queue.FailedFilter{Namespace: p.namespace()})
+		p.call("ShowFailed", p.ref())
+		p.call("LookupFailed", p.failedName(), queue.FailedFilter{Namespace: p.namespace()})
 	case 3:
 		p.call("Cursor", name)
 	case 4:

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -36,8 +37,8 @@ var sentinels = []error{
 }
 
 // engineFindings lists the findings that do not follow from a store's records.
-var engineFindings = []queue.FindingCode{
-	queue.FindingLowSpace, queue.FindingStuckLock, queue.FindingNeedsRecovery, queue.FindingReplicas,
+var engineFindings = []string{
+	diag.FindingLowSpace, diag.FindingStuckLock, diag.FindingNeedsRecovery, diag.FindingReplicas,
 }
 
 // generationInName matches the second part of the failed name ID~GENERATION.

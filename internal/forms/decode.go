@@ -15,7 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/rules"
 )
 
 // Decode decodes one JSON object into v, a pointer to a struct. It returns an
@@ -108,11 +108,11 @@ func (d *decoder) array(name string, v reflect.Value) error {
 	}
 	v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // an empty array differs from a missing one
 	for i := 0; d.PeekKind() != ']' && d.PeekKind() != 0; i++ {
-		if d.elements++; d.elements > queue.MaxUpdate {
-			return errorf("%s has more than %d elements", name, queue.MaxUpdate)
+		if d.elements++; d.elements > rules.MaxUpdate {
+			return errorf("%s has more than %d elements", name, rules.MaxUpdate)
 		}
-		if d.StackDepth() >= 2*queue.MaxFlowDepth {
-			return errorf("%s is nested more than %d levels deep", name, queue.MaxFlowDepth)
+		if d.StackDepth() >= 2*rules.MaxFlowDepth {
+			return errorf("%s is nested more than %d levels deep", name, rules.MaxFlowDepth)
 		}
 		v.Grow(1)
 		v.SetLen(i + 1)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -60,8 +61,8 @@ func (m Message) Value() (queue.Message, error) {
 
 // SetDuration converts the milliseconds of the named field, or returns an [Error].
 func SetDuration(d *time.Duration, field string, ms int64) error {
-	if ms < 0 || ms > queue.MaxLease.Milliseconds() {
-		return errorf("%s is %d, must be from 0 to %d", field, ms, queue.MaxLease.Milliseconds())
+	if ms < 0 || ms > rules.MaxLease.Milliseconds() {
+		return errorf("%s is %d, must be from 0 to %d", field, ms, rules.MaxLease.Milliseconds())
 	}
 	*d = time.Duration(ms) * time.Millisecond
 	return nil

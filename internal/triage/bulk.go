@@ -6,15 +6,10 @@ import (
 	"errors"
 	"slices"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
-
-// A Store is a store that can resolve uncertain commits.
-type Store interface {
-	queue.Store
-	queue.Resolver
-}
 
 // A Target is one failure of one message. An [Action] does not touch a message
 // that has failed again since, so it is always safe to repeat.
@@ -37,7 +32,7 @@ func (t Target) ref() queue.Ref {
 }
 
 // Select returns targets for all the failed messages that match f.
-func Select(ctx context.Context, s queue.Inspector, f Filter) ([]Target, error) {
+func Select(ctx context.Context, s queue.Store, f Filter) ([]Target, error) {
 	var entries []queue.Entry
 	if _, err := eachFailed(ctx, s, f, func(e queue.Entry) { entries = append(entries, e) }); err != nil {
 		return nil, err
@@ -55,7 +50,7 @@ func Targets(entries []queue.Entry) []Target {
 	for i, e := range entries {
 		stage := 0
 		if e.Children > 0 {
-			stage = queue.MaxFlowDepth
+			stage = rules.MaxFlowDepth
 			for g := e.Parent.Generation; g != "" && stage > 1; g = parents[g] {
 				stage--
 			}
@@ -93,7 +88,7 @@ var refusals = []error{queue.ErrNotFailed, queue.ErrInFlight, queue.ErrWaiting, 
 // Children go before their parents, and older messages before newer ones, so that a
 // running worker gets the messages of a key in order. Step reports each target that
 // is done (with nil) or refused. It returns the others, also with an error.
-func (a Action) Step(ctx context.Context, s Store, targets []Target, report func(Target, error)) ([]Target, error) {
+func (a Action) Step(ctx context.Context, s queue.Store, targets []Target, report func(Target, error)) ([]Target, error) {
 	slices.SortStableFunc(targets, func(a, b Target) int { return cmp.Or(a.stage-b.stage, cmp.Compare(a.seq, b.seq)) })
 	later := max(0, len(targets)-batchSize)
 	if a == Reprocess {
@@ -136,7 +131,7 @@ func (a Action) Step(ctx context.Context, s Store, targets []Target, report func
 
 // markParents sets follows on the ancestors of the first n targets. Afterwards, a
 // parent that came back and was completed would look the same as a purged one.
-func markParents(ctx context.Context, s Store, targets []Target, n int) error {
+func markParents(ctx context.Context, s queue.Store, targets []Target, n int) error {
 	parents := map[string]*Target{}
 	for i, t := range targets {
 		if t.stage > 0 && !t.follows {
@@ -157,7 +152,7 @@ func markParents(ctx context.Context, s Store, targets []Target, n int) error {
 }
 
 // refusal returns err, or nil for a parent that came back with its last failed child.
-func (a Action) refusal(ctx context.Context, s Store, t Target, err error) error {
+func (a Action) refusal(ctx context.Context, s queue.Store, t Target, err error) error {
 	if a == Reprocess && t.stage > 0 && errors.Is(err, queue.ErrNotFailed) {
 		out, err := s.Outcome(ctx, t.ref())
 		if err != nil || out.State.Live() || t.follows && out.State != queue.Failed {

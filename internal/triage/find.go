@@ -6,20 +6,15 @@ import (
 	"maps"
 	"slices"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
-
-// A Reader is the part of a store that [Find] needs.
-type Reader interface {
-	queue.Inspector
-	queue.Tracker
-}
 
 // Find looks up an exact ID or failed name in the queues of st, without a scan.
 // For each queue it returns the live generations, or else the one that ended
 // last. It adds the messages that failed under that name, or a name generated
 // from it, in the namespaces that the queues use now.
-func Find(ctx context.Context, s Reader, st queue.Status, id string) (found []queue.Outcome, err error) {
+func Find(ctx context.Context, s queue.Store, st queue.Status, id string) (found []queue.Outcome, err error) {
 	add := func(entries ...queue.Entry) {
 		for _, e := range entries {
 			_, wanted := st.Queues[e.Queue]
@@ -28,7 +23,7 @@ func Find(ctx context.Context, s Reader, st queue.Status, id string) (found []qu
 			}
 		}
 	}
-	validID := queue.CheckID(id) == nil // a failed name need not be a valid ID
+	validID := rules.CheckID(id) == nil // a failed name need not be a valid ID
 	namespaces := map[string]bool{"": true}
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
 		namespaces[st.Queues[name].FailedNamespace] = true
@@ -50,12 +45,12 @@ func Find(ctx context.Context, s Reader, st queue.Status, id string) (found []qu
 			add(live...)
 		}
 	}
-	if queue.CheckFailedName(id) != nil {
+	if rules.CheckFailedName(id) != nil {
 		return found, nil
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(namespaces)) {
 		in := queue.FailedFilter{Namespace: namespace}
-		if e, err := s.ShowFailed(ctx, id, in); err == nil {
+		if e, err := s.LookupFailed(ctx, id, in); err == nil {
 			add(e)
 		} else if !errors.Is(err, queue.ErrNotFailed) {
 			return nil, err
@@ -84,7 +79,7 @@ func outcomeOf(e queue.Entry) queue.Outcome {
 
 // Show returns the outcome of a generation and, if it is live or failed, its entry
 // with the payload.
-func Show(ctx context.Context, s Reader, ref queue.Ref) (queue.Outcome, *queue.Entry, error) {
+func Show(ctx context.Context, s queue.Store, ref queue.Ref) (queue.Outcome, *queue.Entry, error) {
 	for { // until the message stays in place between the two reads
 		out, err := s.Outcome(ctx, ref)
 		entries := make([]queue.Entry, 1)
@@ -92,7 +87,7 @@ func Show(ctx context.Context, s Reader, ref queue.Ref) (queue.Outcome, *queue.E
 		case err == nil && out.State.Live():
 			entries, err = s.Show(ctx, ref.Queue, ref.ID)
 		case err == nil && out.FailedName != "":
-			entries[0], err = s.ShowFailed(ctx, out.FailedName, queue.FailedFilter{Namespace: out.Namespace})
+			entries[0], err = s.LookupFailed(ctx, out.FailedName, queue.FailedFilter{Namespace: out.Namespace})
 		default:
 			return out, nil, err
 		}

@@ -22,7 +22,7 @@ type Group struct {
 
 // Groups reads all the failed messages that match f and returns their groups,
 // largest first. confirmed is as in queue.Status.
-func Groups(ctx context.Context, s queue.Inspector, f Filter) (groups []*Group, confirmed bool, err error) {
+func Groups(ctx context.Context, s queue.Store, f Filter) (groups []*Group, confirmed bool, err error) {
 	byID := map[string]*Group{}
 	confirmed, err = eachFailed(ctx, s, f, func(e queue.Entry) {
 		pattern := Pattern(e)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -67,7 +68,7 @@ const failedSource = ""
 // Failed messages come first, by namespace and name; live ones follow by queue
 // and enqueue order. Search stops early once it has examined about budget
 // messages, so only an empty Next marks the end.
-func Search(ctx context.Context, s queue.Inspector, f Filter, after string, limit, budget int) (Page, error) {
+func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, budget int) (Page, error) {
 	first, position, ok := strings.Cut(after, ":")
 	if !ok && after != "" {
 		return Page{}, fmt.Errorf("the cursor %q is not from an earlier page: %w", after, queue.ErrInvalid)
@@ -111,7 +112,7 @@ func Search(ctx context.Context, s queue.Inspector, f Filter, after string, limi
 		if position = p.Next; position == "" {
 			sources = sources[1:]
 		} else if len(p.Entries) < size {
-			budget -= queue.MaxClaim // the store skipped that many
+			budget -= rules.MaxClaim // the store skipped that many
 		}
 	}
 	if len(sources) > 0 {
@@ -121,7 +122,7 @@ func Search(ctx context.Context, s queue.Inspector, f Filter, after string, limi
 }
 
 // sources returns the sorted names of the listings that may contain matches.
-func (f Filter) sources(ctx context.Context, s queue.Inspector) (names []string, confirmed bool, err error) {
+func (f Filter) sources(ctx context.Context, s queue.Store) (names []string, confirmed bool, err error) {
 	switch {
 	case f.State == queue.Failed, f.State == "" && f.Group != "":
 		return []string{failedSource}, true, nil
@@ -148,7 +149,7 @@ func (f Filter) sources(ctx context.Context, s queue.Inspector) (names []string,
 	return names, st.Confirmed, err
 }
 
-func (f Filter) list(ctx context.Context, s queue.Inspector, source, after string, limit int) (queue.Page, error) {
+func (f Filter) list(ctx context.Context, s queue.Store, source, after string, limit int) (queue.Page, error) {
 	o := queue.ListOptions{After: after, Limit: limit, State: f.State, Key: f.Key}
 	if source != failedSource {
 		return s.List(ctx, source, o)
@@ -161,7 +162,7 @@ func (f Filter) list(ctx context.Context, s queue.Inspector, source, after strin
 }
 
 // eachFailed visits every failed message that matches f.
-func eachFailed(ctx context.Context, s queue.Inspector, f Filter, visit func(queue.Entry)) (confirmed bool, err error) {
+func eachFailed(ctx context.Context, s queue.Store, f Filter, visit func(queue.Entry)) (confirmed bool, err error) {
 	f.State, confirmed = queue.Failed, true
 	for after := ""; ; {
 		p, err := Search(ctx, s, f, after, batchSize, batchSize)

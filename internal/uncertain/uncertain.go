@@ -17,7 +17,7 @@ const timeout = 30 * time.Second
 // it committed, Resolve returns the UncertainError, which holds the call's results,
 // and the call's refusal, if any. If it did not commit or is still uncertain,
 // Resolve returns only an error. Any other err, including nil, is returned unchanged.
-func Resolve(ctx context.Context, s queue.Resolver, err error) (*queue.UncertainError, error) {
+func Resolve(ctx context.Context, s queue.Store, err error) (*queue.UncertainError, error) {
 	u, ok := errors.AsType[*queue.UncertainError](err)
 	if !ok {
 		return nil, err
@@ -35,10 +35,7 @@ func Resolve(ctx context.Context, s queue.Resolver, err error) (*queue.Uncertain
 }
 
 // Apply commits one change and resolves it if that is uncertain.
-func Apply(ctx context.Context, s interface {
-	queue.Updater
-	queue.Resolver
-}, change queue.Change) (queue.Applied, error) {
+func Apply(ctx context.Context, s queue.Store, change queue.Change) (queue.Applied, error) {
 	applied, err := s.Update(ctx, change)
 	u, err := Resolve(ctx, s, err)
 	if refused, ok := errors.AsType[*queue.UpdateError](err); ok {

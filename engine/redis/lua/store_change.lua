@@ -1,6 +1,6 @@
 -- Each of these runs a queue.Change and returns its queue.Applied, if it has one.
 function calls.EnqueueChange(c) return {Enqueued = tx.enqueue(c.Queue, c.Message)} end
-function calls.FlowChange(c) return {Flow = tx.enqueueFlow(c.Flow, nil, nil, {})} end
+function calls.Flow(c) return {Flow = tx.enqueueFlow(c, nil, nil, {})} end
 function calls.CancelChange(c) return {Cancelling = tx.cancel(c.Ref)} end
 function calls.RunNowChange(c) tx.runNow(c.Ref) end
 function calls.ClaimChange(c) return {Claimed = tx.claim(c.Queue, c.Options)} end

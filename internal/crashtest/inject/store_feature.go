@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -40,11 +41,14 @@ type featureStore struct {
 	fault StoreFault
 }
 
-func (s featureStore) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
-	if s.fault == IgnoreLostChild {
-		o.WithoutChildren = true
+func (s featureStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	if len(changes) == 1 && s.fault == IgnoreLostChild {
+		if c, ok := changes[0].(queue.ReprocessChange); ok {
+			c.Options.WithoutChildren = true
+			changes = []queue.Change{c}
+		}
 	}
-	return s.Store.Reprocess(ctx, name, o)
+	return s.Store.Update(ctx, changes...)
 }
 
 func (s featureStore) Cancel(ctx context.Context, ref queue.Ref) (bool, error) {
@@ -94,7 +98,7 @@ func (s featureStore) Claim(ctx context.Context, name string, o queue.ClaimOptio
 // wrongClaim returns the ID of the message that the fault makes Claim take, or ""
 // if the fault does not apply to the queue as it is.
 func (s featureStore) wrongClaim(ctx context.Context, name string) string {
-	ready, _ := s.Peek(ctx, name, queue.MaxClaim) // Claim reports the errors
+	ready, _ := s.Peek(ctx, name, rules.MaxClaim) // Claim reports the errors
 	status, _ := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
 	switch limits := status.Queues[name].Settings; {
 	case len(ready) == 0:

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -48,7 +50,7 @@ func (e *client[S]) transition(o op) (err error) {
 	case "fail":
 		_, err = e.store.Fail(ctx, e.receipts[o.ids[0]], queue.FailOptions{})
 	case "purge":
-		err = e.store.Purge(ctx, o.ids[0], queue.PurgeOptions{})
+		err = byname.Purge(ctx, e.store, o.ids[0], queue.PurgeOptions{})
 	default:
 		err = fmt.Errorf("unknown verb %q", o.verb)
 	}
@@ -57,7 +59,7 @@ func (e *client[S]) transition(o op) (err error) {
 
 func (e *client[S]) claim(ids []string) error {
 	// A holder file would stay open until the process exits and block unmount.
-	options := queue.LoadOptions{Lease: queue.MaxLease, WithoutHolder: true}
+	options := queue.LoadOptions{Lease: rules.MaxLease, WithoutHolder: true}
 	var changes []queue.Change
 	for _, id := range ids {
 		changes = append(changes, queue.LoadChange{Queue: queueName, ID: id, Options: options})
@@ -87,7 +89,7 @@ func (e *client[S]) messages() (map[string]queue.State, error) {
 	for _, m := range slices.Concat(live.Entries, failed.Entries) {
 		shown := make([]queue.Entry, 1)
 		if m.State == queue.Failed {
-			shown[0], err = e.store.ShowFailed(ctx, m.FailedName, queue.FailedFilter{})
+			shown[0], err = e.store.LookupFailed(ctx, m.FailedName, queue.FailedFilter{})
 		} else {
 			shown, err = e.store.Show(ctx, queueName, m.ID)
 		}

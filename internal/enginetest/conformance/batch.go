@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -71,7 +72,7 @@ func batchThousand(s *fixture) {
 	for _, d := range ds {
 		equal(s, "payload", string(d.Payload), string(payloadOf(d.Receipt.ID)))
 	}
-	s.takes(mail, queue.MaxClaim, strings.Join(want[300:], " "))
+	s.takes(mail, rules.MaxClaim, strings.Join(want[300:], " "))
 }
 
 // batchRefused checks that a batch changes nothing and which indexes it reports.

@@ -3,6 +3,7 @@ package conformance
 import (
 	"time"
 
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -110,7 +111,7 @@ func (s *fixture) reapOne() queue.Returned {
 
 func (s *fixture) reprocess(name string) {
 	s.Helper()
-	s.must(s.Store.Reprocess(s.ctx, name, queue.ReprocessOptions{}))
+	s.must(byname.Reprocess(s.ctx, s.Store, name, queue.ReprocessOptions{}))
 }
 
 func (s *fixture) clear(name string, leased bool, want uint64) {
@@ -172,7 +173,7 @@ func (s *fixture) entry(name, id string) queue.Entry {
 // showFailed returns a failed message from the default namespace.
 func (s *fixture) showFailed(name string) queue.Entry {
 	s.Helper()
-	e, err := s.Store.ShowFailed(s.ctx, name, queue.FailedFilter{})
+	e, err := s.Store.LookupFailed(s.ctx, name, queue.FailedFilter{})
 	s.must(err)
 	return e
 }

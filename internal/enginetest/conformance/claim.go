@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -70,7 +71,7 @@ func claimMax(s *fixture) {
 	s.puts(mail, "a", "b", "c", "d", "e", "f")
 	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{})), "a")
 	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{Max: 2})), "b c")
-	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{Max: queue.MaxClaim})), "d e f")
+	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{Max: rules.MaxClaim})), "d e f")
 	s.wantGauges(mail, gauges{processing: 6})
 	s.wantCounters(mail, queue.Counters{Enqueued: 6, Claimed: 6})
 }
@@ -92,7 +93,7 @@ func claimMaxBytes(s *fixture) {
 		want string
 	}{
 		{3*four - 1, false, "a b"}, {3 * four, false, "a b c"}, {4 * four, false, "a b c"}, {4 * four, true, "a b c"},
-		{1, false, "a"}, {1, true, "a"}, {queue.DefaultMaxPayloadBytes, false, "a b c d e"}, {0, false, "a b c d e"},
+		{1, false, "a"}, {1, true, "a"}, {rules.DefaultMaxPayloadBytes, false, "a b c d e"}, {0, false, "a b c d e"},
 	} {
 		ds := s.claim(mail, queue.ClaimOptions{Max: 9, MaxBytes: c.most, Fair: c.fair})
 		if got := ids(ds); got != c.want {
@@ -106,7 +107,7 @@ func claimMaxBytes(s *fixture) {
 }
 
 func claimLeases(s *fixture) {
-	for _, lease := range []time.Duration{0, time.Millisecond, time.Hour, queue.MaxLease, queue.NoDeadline} {
+	for _, lease := range []time.Duration{0, time.Millisecond, time.Hour, rules.MaxLease, queue.NoDeadline} {
 		deadline := s.ends(lease)
 		s.put(mail, "")
 		d := s.claim(mail, queue.ClaimOptions{Lease: lease})[0]
@@ -170,9 +171,9 @@ func claimLabel(s *fixture) {
 func claimRefused(s *fixture) {
 	s.put(mail, "a")
 	for _, o := range []queue.ClaimOptions{
-		{Max: -1}, {Max: queue.MaxClaim + 1}, {Max: 1, MaxBytes: -1},
-		{Lease: -2}, {Lease: time.Millisecond - 1}, {Lease: queue.MaxLease + 1},
-		{Label: strings.Repeat("l", queue.MaxNameBytes+1)}, {Label: "a\x1bb"},
+		{Max: -1}, {Max: rules.MaxClaim + 1}, {Max: 1, MaxBytes: -1},
+		{Lease: -2}, {Lease: time.Millisecond - 1}, {Lease: rules.MaxLease + 1},
+		{Label: strings.Repeat("l", rules.MaxNameBytes+1)}, {Label: "a\x1bb"},
 	} {
 		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Claim(s.ctx, mail, o)) })
 		if o.Max == 0 {

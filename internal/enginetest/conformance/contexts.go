@@ -34,10 +34,10 @@ func (s *fixture) calls() []call {
 		{"Fail", func(ctx context.Context) error { return errOf(s.Store.Fail(ctx, r, queue.FailOptions{})) }},
 		{"ReplacePayload", func(ctx context.Context) error { return s.Store.ReplacePayload(ctx, r, []byte("1")) }},
 		{"Reap", func(ctx context.Context) error { return errOf(s.Store.Reap(ctx, queue.ReapOptions{Receipt: &r})) }},
-		{"Reprocess", func(ctx context.Context) error { return s.Store.Reprocess(ctx, "failed", queue.ReprocessOptions{}) }},
+		{"Reprocess", func(ctx context.Context) error { return s.Store.Reprocess(ctx, queue.Ref{Queue: mail, ID: "failed"}) }},
 		{"Clear", func(ctx context.Context) error { return errOf(s.Store.Clear(ctx, mail, queue.ClearOptions{})) }},
 		{"DeleteQueue", func(ctx context.Context) error { return errOf(s.Store.DeleteQueue(ctx, "x")) }},
-		{"Purge", func(ctx context.Context) error { return s.Store.Purge(ctx, "failed", queue.PurgeOptions{}) }},
+		{"Purge", func(ctx context.Context) error { return s.Store.Purge(ctx, queue.Ref{Queue: mail, ID: "failed"}) }},
 		{"Pause", func(ctx context.Context) error { return s.Store.Pause(ctx, mail) }},
 		{"Resume", func(ctx context.Context) error { return s.Store.Resume(ctx, mail) }},
 		{"SetFailedNamespace", func(ctx context.Context) error {
@@ -53,8 +53,8 @@ func (s *fixture) calls() []call {
 		{"ListFailed", func(ctx context.Context) error {
 			return errOf(s.Store.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}))
 		}},
-		{"ShowFailed", func(ctx context.Context) error {
-			return errOf(s.Store.ShowFailed(ctx, "failed", queue.FailedFilter{}))
+		{"LookupFailed", func(ctx context.Context) error {
+			return errOf(s.Store.LookupFailed(ctx, "failed", queue.FailedFilter{}))
 		}},
 		{"Status", func(ctx context.Context) error { return errOf(s.Store.Status(ctx, queue.StatusOptions{})) }},
 		{"Wait", func(ctx context.Context) error {

@@ -3,6 +3,7 @@ package conformance
 import (
 	"strings"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -35,12 +36,12 @@ func cursorNone(s *fixture) {
 
 func cursorTexts(s *fixture) {
 	for _, text := range []string{
-		"{\"at\": 9007199254740993}", "<a&b>\u2028\n\t\x00\x1b\"\\", strings.Repeat("é", queue.MaxCursorBytes/2), " ", "",
+		"{\"at\": 9007199254740993}", "<a&b>\u2028\n\t\x00\x1b\"\\", strings.Repeat("é", rules.MaxCursorBytes/2), " ", "",
 	} {
 		s.setCursor(mail, text)
 		s.cursorIs(mail, text)
 	}
-	s.refusedAt(0, queue.ErrTooLarge, queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", queue.MaxCursorBytes+1)})
+	s.refusedAt(0, queue.ErrTooLarge, queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", rules.MaxCursorBytes+1)})
 	s.refusedAt(0, queue.ErrInvalid, queue.CursorChange{Queue: mail, Cursor: "\xff"})
 	s.refusedAt(0, queue.ErrInvalidName, queue.CursorChange{Queue: "", Cursor: "c"})
 }

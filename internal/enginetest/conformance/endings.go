@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -103,7 +104,7 @@ func (e ending) awaited(s *fixture) {
 	p.returns(func() { e.end(s) })
 	equal(s, "generation", out.Ref, a)
 	s.isOutcome(*out, e.state, e.detail)
-	s.Advance(queue.WaitRetention)
+	s.Advance(rules.WaitRetention)
 	e.forgotten(s, a)
 }
 

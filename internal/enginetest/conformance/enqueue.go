@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -52,7 +53,7 @@ func enqueueGeneratedIDs(s *fixture) {
 	seen := map[string]bool{}
 	for range 10 {
 		e := s.put(mail, "")
-		s.must(queue.CheckID(e.ID))
+		s.must(rules.CheckID(e.ID))
 		if len(e.ID) != 36 || e.ID[14] != '7' || seen[e.ID] {
 			s.Fatalf("generated ID %q, want a new UUIDv7", e.ID)
 		}
@@ -158,8 +159,8 @@ func enqueueRefusedArguments(s *fixture) {
 		{"a device as ID", mail, message("CON.json"), queue.ErrInvalidName},
 		{"a slash in an ID", mail, message("a/b"), queue.ErrInvalidName},
 		{"a non-ASCII ID", mail, message("é"), queue.ErrInvalidName},
-		{"a long ID", mail, message(strings.Repeat("a", queue.MaxNameBytes+1)), queue.ErrInvalidName},
-		{"a long key", mail, message("a", key(strings.Repeat("k", queue.MaxNameBytes+1))), queue.ErrInvalidName},
+		{"a long ID", mail, message(strings.Repeat("a", rules.MaxNameBytes+1)), queue.ErrInvalidName},
+		{"a long key", mail, message("a", key(strings.Repeat("k", rules.MaxNameBytes+1))), queue.ErrInvalidName},
 		{"a key with a control character", mail, message("a", key("a\nb")), queue.ErrInvalidName},
 		{"a key of invalid UTF-8", mail, message("a", key("\xff")), queue.ErrInvalidName},
 		{"an unknown IfExists", mail, message("a", ifExists(3)), queue.ErrInvalid},
@@ -172,7 +173,7 @@ func enqueueRefusedArguments(s *fixture) {
 		err := s.refuses(c.want, func() error { return errOf(s.Store.Enqueue(s.ctx, c.queue, c.m)) })
 		s.is(err, queue.ErrInvalid)
 	}
-	s.put(strings.Repeat("q/", 400)+"q", strings.Repeat("a", queue.MaxNameBytes),
+	s.put(strings.Repeat("q/", 400)+"q", strings.Repeat("a", rules.MaxNameBytes),
 		key("\U0001f4ec é"+strings.Repeat("k", 100)), at(time.UnixMilli(253402300799999)))
 }
 
@@ -192,8 +193,8 @@ func enqueueDelay(s *fixture) {
 	s.takes(mail, 1, "")
 	s.Advance(time.Millisecond)
 	s.take(mail, "a")
-	s.put(mail, "b", delay(queue.MaxLease))
-	for _, bad := range [][]messageOption{{delay(-1)}, {delay(queue.MaxLease + 1)}, {delay(minute), s.after(minute)}} {
+	s.put(mail, "b", delay(rules.MaxLease))
+	for _, bad := range [][]messageOption{{delay(-1)}, {delay(rules.MaxLease + 1)}, {delay(minute), s.after(minute)}} {
 		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Enqueue(s.ctx, mail, message("c", bad...))) })
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -19,7 +20,7 @@ func extendMoves(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
 	s.Advance(time.Second)
-	for _, lease := range []time.Duration{time.Hour, time.Millisecond, 0, queue.NoDeadline, queue.MaxLease, minute} {
+	for _, lease := range []time.Duration{time.Hour, time.Millisecond, 0, queue.NoDeadline, rules.MaxLease, minute} {
 		want := s.ends(lease)
 		s.sameTime("deadline", s.extend(d.Receipt, lease), want)
 		e := s.entry(mail, "a")
@@ -83,7 +84,7 @@ func extendKeyTaken(s *fixture) {
 func extendRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
-	for _, lease := range []time.Duration{-2, time.Millisecond - 1, queue.MaxLease + 1} {
+	for _, lease := range []time.Duration{-2, time.Millisecond - 1, rules.MaxLease + 1} {
 		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Extend(s.ctx, r, lease)) })
 	}
 }

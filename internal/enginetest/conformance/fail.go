@@ -4,6 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -58,16 +60,16 @@ func failNoCause(s *fixture) {
 
 func failTruncatesCause(s *fixture) {
 	s.put(mail, "a")
-	long := strings.Repeat("é", queue.MaxErrorBytes/2-1) + "x\u2028 tail"
+	long := strings.Repeat("é", rules.MaxErrorBytes/2-1) + "x\u2028 tail"
 	s.fail(s.take(mail, "a").Receipt, long)
-	equal(s, "last error", s.showFailed("a").LastError, queue.CutError(long))
+	equal(s, "last error", s.showFailed("a").LastError, rules.CutError(long))
 }
 
 func failPurge(s *fixture) {
 	s.put(mail, "a")
 	s.fail(s.take(mail, "a").Receipt, "no")
 	purge := func(name, space string) error {
-		return s.Store.Purge(s.ctx, name, queue.PurgeOptions{Namespace: space})
+		return byname.Purge(s.ctx, s.Store, name, queue.PurgeOptions{Namespace: space})
 	}
 	s.refuses(queue.ErrNotFailed, func() error { return purge("b", "") })
 	s.refuses(queue.ErrNotFailed, func() error { return purge("a", "elsewhere") })
@@ -87,8 +89,8 @@ func failNames(s *fixture) {
 		s.refuses(queue.ErrInvalidName, func() error { return errOf(s.Store.Fail(s.ctx, r, queue.FailOptions{As: as})) })
 	}
 	for _, name := range []string{"", "a/b", "a~"} {
-		_, err := s.Store.ShowFailed(s.ctx, name, queue.FailedFilter{})
+		_, err := s.Store.LookupFailed(s.ctx, name, queue.FailedFilter{})
 		s.is(err, queue.ErrInvalidName)
-		s.is(s.Store.Reprocess(s.ctx, name, queue.ReprocessOptions{}), queue.ErrInvalidName)
+		s.is(byname.Reprocess(s.ctx, s.Store, name, queue.ReprocessOptions{}), queue.ErrInvalidName)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -52,12 +53,12 @@ func headersOf(n, size int) map[string]string {
 func digits(n int) []byte { return []byte(strings.Repeat("1", n)) }
 
 func fieldsLargest(s *fixture) {
-	m := message("a", retain(queue.MaxLease), unique("u", queue.MaxLease))
-	m.Headers = headersOf(queue.MaxHeaders, queue.MaxHeaderBytes/queue.MaxHeaders)
+	m := message("a", retain(rules.MaxLease), unique("u", rules.MaxLease))
+	m.Headers = headersOf(rules.MaxHeaders, rules.MaxHeaderBytes/rules.MaxHeaders)
 	s.enqueueBatch(mail, m)
-	d, result := s.take(mail, "a"), digits(queue.MaxInlineBytes)
+	d, result := s.take(mail, "a"), digits(rules.MaxInlineBytes)
 	equal(s, "same headers", maps.Equal(d.Headers, m.Headers), true)
-	s.update(queue.ExtendChange{Receipt: d.Receipt, Progress: digits(queue.MaxProgressBytes)})
+	s.update(queue.ExtendChange{Receipt: d.Receipt, Progress: digits(rules.MaxProgressBytes)})
 	s.update(queue.AckChange{Receipt: d.Receipt, Result: result})
 	s.wantOutcome(d.Receipt.Ref(), queue.Completed, string(result))
 }
@@ -78,11 +79,11 @@ func fieldsInvalid(s *fixture) {
 		"Concurrency": {S{Concurrency: -1}},
 		"Rate":        {S{Rate: -1, Per: minute}, S{Rate: 1}, S{Per: minute}},
 		"Per":         {S{Rate: 1, Per: -1}},
-		"Priority":    {M{Priority: -1}, M{Priority: queue.MaxPriority + 1}, P{Every: minute, Message: M{Priority: -1}}},
+		"Priority":    {M{Priority: -1}, M{Priority: rules.MaxPriority + 1}, P{Every: minute, Message: M{Priority: -1}}},
 		"UniqueFor":   {M{UniqueFor: minute}, M{Unique: "u", UniqueFor: -2}},
 		"Kind":        {M{Kind: "a\n"}},
 		"Headers": {
-			M{Headers: headersOf(queue.MaxHeaders+1, 2)}, M{Headers: headersOf(1, queue.MaxHeaderBytes+1)},
+			M{Headers: headersOf(rules.MaxHeaders+1, 2)}, M{Headers: headersOf(1, rules.MaxHeaderBytes+1)},
 			M{Headers: map[string]string{"": "a"}}, M{Headers: map[string]string{"a": "\xff"}},
 		},
 		"Name":     {P{Name: "/", Every: minute}},
@@ -90,9 +91,9 @@ func fieldsInvalid(s *fixture) {
 		"Zone":     {P{Cron: "@daily"}, P{Cron: "@daily", Zone: "Local"}},
 		"Every":    {P{Every: time.Millisecond}, P{Every: minute + 1}},
 		"Message":  {P{Every: minute, Message: M{Delay: 1}}, P{Every: minute, Message: M{Unique: "u"}}},
-		"Result":   {queue.AckChange{Receipt: r, Result: []byte("{")}, queue.AckChange{Receipt: r, Result: digits(queue.MaxInlineBytes + 1)}},
-		"Progress": {queue.ExtendChange{Receipt: r, Progress: digits(queue.MaxProgressBytes + 1)}},
-		"Children": {chain(queue.MaxFlowDepth + 1), node(desk, "p", leaves(desk, queue.MaxFlowMessages)...)},
+		"Result":   {queue.AckChange{Receipt: r, Result: []byte("{")}, queue.AckChange{Receipt: r, Result: digits(rules.MaxInlineBytes + 1)}},
+		"Progress": {queue.ExtendChange{Receipt: r, Progress: digits(rules.MaxProgressBytes + 1)}},
+		"Children": {chain(rules.MaxFlowDepth + 1), node(desk, "p", leaves(desk, rules.MaxFlowMessages)...)},
 		"IfExists": {with(node(desk, "p"), ifExists(queue.Replace)), node(desk, "p", with(node(desk, "c"), ifExists(queue.Keep)))},
 	} {
 		for i, value := range values {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -132,7 +133,7 @@ func flowKeepsDueTime(s *fixture) {
 func flowAtomic(s *fixture) {
 	root := s.flow(with(node(desk, "p", node(mail, "a")), unique("u", 0)))[0]
 	for _, last := range []queue.Flow{node(mail, "a"), node(spool, "q"), with(node(desk, "c"), unique("u", 0))} {
-		s.refusedAt(0, queue.ErrDuplicate, queue.FlowChange{Flow: node(spool, "q", node(mail, "b"), last)})
+		s.refusedAt(0, queue.ErrDuplicate, node(spool, "q", node(mail, "b"), last))
 	}
 	before := s.snapshot()
 	if es := s.flow(with(node(desk, "p", node(mail, "b")), ifExists(queue.Keep))); len(es) != 1 || !es[0].Kept || es[0].Ref() != root.Ref() {
@@ -154,11 +155,11 @@ func flowKey(s *fixture) {
 }
 
 func flowDeep(s *fixture) {
-	s.flow(chain(queue.MaxFlowDepth))
+	s.flow(chain(rules.MaxFlowDepth))
 	s.update(queue.FailChange{Receipt: s.running(), Options: queue.FailOptions{As: "3"}}) // an ancestor needs that name
-	s.wantGauges(desk, gauges{failed: queue.MaxFlowDepth - 1})
+	s.wantGauges(desk, gauges{failed: rules.MaxFlowDepth - 1})
 	s.reprocess("3")
-	s.wantGauges(desk, gauges{blocked: queue.MaxFlowDepth - 1})
+	s.wantGauges(desk, gauges{blocked: rules.MaxFlowDepth - 1})
 	s.ack(s.running())
 	s.takes(desk, 2, "2")
 }

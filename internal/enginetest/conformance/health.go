@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -48,7 +50,7 @@ func healthUnclaimed(s *fixture) {
 	s.wantFindings("")
 	began := s.Now()
 	s.puts(mail, "a", "b", "c")
-	s.Advance(queue.DefaultMaxWait - time.Millisecond)
+	s.Advance(rules.DefaultMaxWait - time.Millisecond)
 	s.put(mail, "d") // new work does not hide the old
 	s.wantFindings("")
 	s.Advance(time.Millisecond)
@@ -68,7 +70,7 @@ func healthWaitStart(s *fixture) {
 	s.wantFindings("")
 	s.ack(r)
 	s.wantFindings("")
-	s.Advance(queue.DefaultMaxWait)
+	s.Advance(rules.DefaultMaxWait)
 	s.wantFindings("warning unclaimed desk, warning unclaimed mail")
 }
 
@@ -93,7 +95,7 @@ func healthLeases(s *fixture) {
 	s.wantFindings("")
 	s.Advance(minute)
 	s.wantFindings("warning overdue_leases mail")
-	s.Advance(queue.DefaultMaxWait)
+	s.Advance(rules.DefaultMaxWait)
 	s.sameTime("since", s.wantFindings("problem overdue_leases mail").Findings[0].Since, deadline)
 	s.reap(queue.ReapOptions{})
 	s.wantFindings("")
@@ -105,7 +107,7 @@ func healthTicks(s *fixture) {
 	s.wantFindings("")
 	s.Advance(time.Second)
 	s.wantFindings("warning overdue_ticks mail")
-	s.Advance(queue.DefaultMaxWait)
+	s.Advance(rules.DefaultMaxWait)
 	s.sameTime("since", s.wantFindings("problem overdue_ticks mail").Findings[0].Since, next)
 	s.wantFindings("", desk)
 	s.fires(0, 1)
@@ -115,12 +117,12 @@ func healthTicks(s *fixture) {
 func healthUnhandled(s *fixture) {
 	s.put(mail, "a", func(m *queue.Message) { m.Kind = "resize" })
 	s.must(s.Store.Release(s.ctx, s.running(), queue.ReleaseOptions{Unhandled: true, Delay: time.Second}))
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByKind, Until: s.Now().Add(time.Second)})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByKind, Until: s.Now().Add(time.Second)})
 	if detail := s.wantFindings("warning unhandled_kind mail").Findings[0].Detail; !strings.Contains(detail, "resize") {
 		s.Fatalf("the detail %q does not name the kind", detail)
 	}
 	began, unhandled := s.Now(), queue.ReleaseOptions{Unhandled: true}
-	s.Advance(queue.DefaultMaxWait)
+	s.Advance(rules.DefaultMaxWait)
 	s.must(s.Store.Release(s.ctx, s.running(), unhandled))
 	s.sameTime("since", s.wantFindings("problem unhandled_kind mail").Findings[0].Since, began)
 
@@ -132,7 +134,7 @@ func healthUnhandled(s *fixture) {
 	s.wantFindings("warning unhandled_kind mail")
 
 	name := s.fail(s.running(), "no")
-	s.Advance(queue.DefaultMaxWait)
+	s.Advance(rules.DefaultMaxWait)
 	s.reprocess(name)
 	s.must(s.Store.Release(s.ctx, s.running(), unhandled))
 	s.wantFindings("warning unhandled_kind mail")
@@ -165,34 +167,34 @@ func (s *fixture) wantBlocker(name, id string, want queue.Blocker) {
 func blockersOfMessage(s *fixture) {
 	a := s.put(mail, "a", key("k"))
 	s.put(mail, "b", key("k"))
-	s.wantBlocker(mail, "b", queue.Blocker{Reason: queue.BlockedByKey, Message: a.Ref()})
+	s.wantBlocker(mail, "b", queue.Blocker{Reason: diag.BlockedByKey, Message: a.Ref()})
 	r := s.running()
 	s.wantBlocker(mail, "a", queue.Blocker{})
-	s.wantBlocker(mail, "b", queue.Blocker{Reason: queue.BlockedByKey, Message: a.Ref()})
+	s.wantBlocker(mail, "b", queue.Blocker{Reason: diag.BlockedByKey, Message: a.Ref()})
 	due := s.retry(r, queue.RetryOptions{Delay: minute}).NotBefore
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByBackoff, Until: due})
-	s.wantBlocker(mail, "b", queue.Blocker{Reason: queue.BlockedByKey, Message: a.Ref()})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByBackoff, Until: due})
+	s.wantBlocker(mail, "b", queue.Blocker{Reason: diag.BlockedByKey, Message: a.Ref()})
 	s.put(mail, "a", ifExists(queue.Replace))
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByGeneration, Message: a.Ref()})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByGeneration, Message: a.Ref()})
 	s.put(mail, "c", at(due))
-	s.wantBlocker(mail, "c", queue.Blocker{Reason: queue.BlockedBySchedule, Until: due})
+	s.wantBlocker(mail, "c", queue.Blocker{Reason: diag.BlockedBySchedule, Until: due})
 
 	es := s.flow(node(desk, "p", node(spool, "x"), node(spool, "y")))
 	s.complete(spool, "x", "")
-	s.wantBlocker(desk, "p", queue.Blocker{Reason: queue.BlockedByChildren, Message: es[2].Ref()})
+	s.wantBlocker(desk, "p", queue.Blocker{Reason: diag.BlockedByChildren, Message: es[2].Ref()})
 }
 
 func blockersOfQueue(s *fixture) {
 	s.put(mail, "a")
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByWorkers})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByWorkers})
 	urgent := s.put(mail, "urgent", priority(1))
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByPriority, Message: urgent.Ref()})
-	s.wantBlocker(mail, "urgent", queue.Blocker{Reason: queue.BlockedByWorkers})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByPriority, Message: urgent.Ref()})
+	s.wantBlocker(mail, "urgent", queue.Blocker{Reason: diag.BlockedByWorkers})
 	s.configure(mail, queue.Settings{Concurrency: 1, Rate: 1, Per: time.Hour})
 	r := s.take(mail, "urgent").Receipt
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByConcurrency, Message: urgent.Ref()})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByConcurrency, Message: urgent.Ref()})
 	s.ack(r)
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByRate, Until: s.Now().Add(time.Hour)})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByRate, Until: s.Now().Add(time.Hour)})
 	s.pause(mail)
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByPause})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByPause})
 }

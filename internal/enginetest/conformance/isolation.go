@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -44,7 +46,7 @@ func malformedReceipts(s *fixture) {
 		func(r *queue.Receipt) { r.Queue = "" },
 		func(r *queue.Receipt) { r.Queue += " a" },
 		func(r *queue.Receipt) { r.ID += "\x00" },
-		func(r *queue.Receipt) { r.Generation = strings.Repeat("g", queue.MaxNameBytes+1) },
+		func(r *queue.Receipt) { r.Generation = strings.Repeat("g", rules.MaxNameBytes+1) },
 		func(r *queue.Receipt) { r.Attempt = 0 },
 		func(r *queue.Receipt) { r.Attempt = 1 << 53 },
 		func(r *queue.Receipt) { r.Nonce = "\xff" },
@@ -84,7 +86,7 @@ func failureTimes(s *fixture) {
 	s.put(mail, "a")
 	s.fail(s.take(mail, "a").Receipt, "")
 	only := s.showFailed("a").Failure()
-	purge := func() error { return s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Only: only}) }
+	purge := func() error { return byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Only: only}) }
 	only.At = only.At.Add(-time.Microsecond)
 	s.refuses(queue.ErrNotFailed, purge)
 	only.At = only.At.Add(2 * time.Microsecond)
@@ -92,11 +94,7 @@ func failureTimes(s *fixture) {
 }
 
 func resolveNothing(s *fixture) {
-	resolver, ok := s.Store.(queue.Resolver)
-	if !ok {
-		return
-	}
 	for _, u := range []*queue.UncertainError{nil, {}} {
-		s.refuses(queue.ErrInvalid, func() error { return errOf(resolver.Resolve(s.ctx, u)) })
+		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Resolve(s.ctx, u)) })
 	}
 }

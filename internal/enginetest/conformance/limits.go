@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -30,7 +31,7 @@ func (s *fixture) configure(name string, settings queue.Settings) {
 
 func priorityOrder(s *fixture) {
 	s.put(mail, "later", priority(10), s.after(time.Second))
-	for i, n := range []int{0, 9, 10, queue.MaxPriority, 9, 0} {
+	for i, n := range []int{0, 9, 10, rules.MaxPriority, 9, 0} {
 		s.put(mail, fmt.Sprint(i), priority(n))
 	}
 	ds := s.takes(mail, 3, "3 2 1")

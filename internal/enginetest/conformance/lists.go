@@ -3,6 +3,8 @@ package conformance
 import (
 	"fmt"
 
+	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -111,7 +113,7 @@ func listsMoving(s *fixture) {
 		return p
 	}
 	p = list("")
-	s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{}))
+	s.must(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{}))
 	equal(s, "listed", idsOf(list(p.Next).Entries), "b")
 }
 
@@ -121,7 +123,7 @@ func listsPeek(s *fixture) {
 	s.puts(mail, "d", "e", "f")
 	s.take(mail, "b")
 	s.put(mail, "e", ifExists(queue.Replace))
-	for n, want := range []string{1: "d", 2: "d f", 3: "d f e", queue.MaxClaim: "d f e"} {
+	for n, want := range []string{1: "d", 2: "d f", 3: "d f e", rules.MaxClaim: "d f e"} {
 		if want != "" {
 			es := s.peek(mail, n)
 			equal(s, "peeked", idsOf(es), want)
@@ -142,7 +144,7 @@ func listsNothing(s *fixture) {
 	equal(s, "failed", len(f.Entries), 0)
 	_, err = s.Store.Show(s.ctx, "unknown", "a")
 	s.is(err, queue.ErrNotFound)
-	_, err = s.Store.ShowFailed(s.ctx, "unknown", queue.FailedFilter{})
+	_, err = s.Store.LookupFailed(s.ctx, "unknown", queue.FailedFilter{})
 	s.is(err, queue.ErrNotFailed)
 }
 
@@ -160,11 +162,11 @@ func listsReturnCopies(s *fixture) {
 }
 
 func listsRefused(s *fixture) {
-	for _, n := range []int{-1, 0, queue.MaxClaim + 1} {
+	for _, n := range []int{-1, 0, rules.MaxClaim + 1} {
 		_, err := s.Store.Peek(s.ctx, mail, n)
 		s.is(err, queue.ErrInvalid)
 	}
-	for _, limit := range []int{-1, queue.MaxClaim + 1} {
+	for _, limit := range []int{-1, rules.MaxClaim + 1} {
 		_, err := s.Store.List(s.ctx, mail, queue.ListOptions{Limit: limit})
 		s.is(err, queue.ErrInvalid)
 		_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{}, queue.ListOptions{Limit: limit})

@@ -1,6 +1,9 @@
 package conformance
 
-import "example.com/holdfast/queue"
+import (
+	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/queue"
+)
 
 var namespaceCases = []testCase{
 	{"namespaces are independent", namespacesIndependent},
@@ -44,10 +47,10 @@ func namespacesIndependent(s *fixture) {
 	s.failedIn("unknown", "")
 	s.wantGauges(mail, gauges{failed: 1})
 	s.wantGauges(spool, gauges{failed: 1})
-	e, err := s.Store.ShowFailed(s.ctx, "a", queue.FailedFilter{Namespace: "spooled/bad"})
+	e, err := s.Store.LookupFailed(s.ctx, "a", queue.FailedFilter{Namespace: "spooled/bad"})
 	s.must(err)
 	equal(s, "payload", string(e.Payload), `"spool/out a"`)
-	_, err = s.Store.ShowFailed(s.ctx, "a", queue.FailedFilter{Namespace: "unknown"})
+	_, err = s.Store.LookupFailed(s.ctx, "a", queue.FailedFilter{Namespace: "unknown"})
 	s.is(err, queue.ErrNotFailed)
 }
 
@@ -59,7 +62,7 @@ func namespacesShared(s *fixture) {
 	d := s.take(spool, "a")
 	s.refuses(queue.ErrFailedExists, func() error { return errOf(s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{})) })
 	s.failIn("third", "a") // of the default namespace
-	s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Namespace: "bad"}))
+	s.must(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Namespace: "bad"}))
 	s.fail(d.Receipt, "no")
 	s.failedIn("bad", "spool/out a, ")
 }
@@ -98,10 +101,10 @@ func namespacesNamed(s *fixture) {
 	s.keepFailedIn(mail, "bad")
 	s.failIn(mail, "a")
 	s.failIn(mail, "b")
-	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Purge(s.ctx, "a", queue.PurgeOptions{}) })
-	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{}) })
-	s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Namespace: "bad"}))
-	s.must(s.Store.Reprocess(s.ctx, "b", queue.ReprocessOptions{Namespace: "bad"}))
+	s.refuses(queue.ErrNotFailed, func() error { return byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{}) })
+	s.refuses(queue.ErrNotFailed, func() error { return byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{}) })
+	s.must(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Namespace: "bad"}))
+	s.must(byname.Reprocess(s.ctx, s.Store, "b", queue.ReprocessOptions{Namespace: "bad"}))
 	s.failedIn("bad", "")
 	s.wantGauges(mail, gauges{ready: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 2, Failed: 2, Reprocessed: 1, Purged: 1})
@@ -156,10 +159,10 @@ func namespacesRefused(s *fixture) {
 	for _, space := range []string{"a//b", "/", "bad/", "..", "x/status"} {
 		s.refuses(queue.ErrInvalidName, func() error { return s.Store.SetFailedNamespace(s.ctx, mail, space) })
 		f := queue.FailedFilter{Namespace: space}
-		_, err := s.Store.ShowFailed(s.ctx, "a", f)
+		_, err := s.Store.LookupFailed(s.ctx, "a", f)
 		s.is(err, queue.ErrInvalidName)
-		s.is(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Namespace: space}), queue.ErrInvalidName)
-		s.is(s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{Namespace: space}), queue.ErrInvalidName)
+		s.is(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Namespace: space}), queue.ErrInvalidName)
+		s.is(byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{Namespace: space}), queue.ErrInvalidName)
 		_, err = s.Store.ListFailed(s.ctx, f, queue.ListOptions{})
 		s.is(err, queue.ErrInvalidName)
 	}

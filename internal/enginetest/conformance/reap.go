@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -61,7 +63,7 @@ func reapResult(s *fixture) {
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
 	s.take(mail, "a")
 	s.Advance(minute)
-	if r, want := s.reapOne(), (queue.Returned{Queue: mail, ID: "a", Attempt: 2, Cause: queue.ByDeadline, Expiries: 1}); r != want {
+	if r, want := s.reapOne(), (queue.Returned{Queue: mail, ID: "a", Attempt: 2, Cause: diag.ByDeadline, Expiries: 1}); r != want {
 		s.Fatalf("got %+v, want %+v", r, want)
 	}
 	e := s.entry(mail, "a")
@@ -90,13 +92,13 @@ func reapLimit(s *fixture) {
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{Limit: 3})), "e a")
 
 	var ms []queue.Message
-	for range queue.DefaultReapLimit + 1 {
+	for range rules.DefaultReapLimit + 1 {
 		ms = append(ms, message(""))
 	}
 	s.enqueueBatch(spool, ms...)
 	s.claim(spool, queue.ClaimOptions{Max: len(ms)})
 	s.Advance(queue.DefaultLease)
-	equal(s, "reaped by default", len(s.reap(queue.ReapOptions{})), queue.DefaultReapLimit)
+	equal(s, "reaped by default", len(s.reap(queue.ReapOptions{})), rules.DefaultReapLimit)
 	equal(s, "reaped by the next call", len(s.reap(queue.ReapOptions{})), 1)
 }
 
@@ -141,7 +143,7 @@ func reapCap(s *fixture) {
 	d := s.take(mail, "a")
 	s.Advance(minute)
 	rs := s.reap(o)
-	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 4, Cause: queue.ByDeadline, Expiries: 2, FailedName: "a"}); len(rs) != 1 || rs[0] != want {
+	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 4, Cause: diag.ByDeadline, Expiries: 2, FailedName: "a"}); len(rs) != 1 || rs[0] != want {
 		s.Fatalf("got %+v, want %+v", rs, want)
 	}
 	e := s.showFailed("a")
@@ -156,12 +158,12 @@ func reapCap(s *fixture) {
 
 func reapDefaultCap(s *fixture) {
 	s.put(mail, "a")
-	for i := range queue.DefaultMaxExpiries {
+	for i := range rules.DefaultMaxExpiries {
 		s.take(mail, "a")
 		s.Advance(minute)
 		r := s.reapOne()
 		equal(s, "expiries", r.Expiries, uint64(i+1))
-		equal(s, "failed", r.FailedName != "", i == queue.DefaultMaxExpiries-1)
+		equal(s, "failed", r.FailedName != "", i == rules.DefaultMaxExpiries-1)
 	}
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 10, Reaped: 10, Failed: 1})
 }
@@ -172,7 +174,7 @@ func reapNamed(s *fixture) {
 	c := s.claim(mail, queue.ClaimOptions{Lease: queue.NoDeadline})[0]
 	for _, r := range []queue.Receipt{d.Receipt, c.Receipt} {
 		rs := s.reap(queue.ReapOptions{Receipt: &r})
-		if want := (queue.Returned{Queue: mail, ID: r.ID, Attempt: 1, Cause: queue.ByOperator, Expiries: 1}); len(rs) != 1 || rs[0] != want {
+		if want := (queue.Returned{Queue: mail, ID: r.ID, Attempt: 1, Cause: diag.ByOperator, Expiries: 1}); len(rs) != 1 || rs[0] != want {
 			s.Fatalf("got %+v, want %+v", rs, want)
 		}
 	}
@@ -188,7 +190,7 @@ func reapRefused(s *fixture) {
 	r := s.take(mail, "a").Receipt
 	s.Advance(minute)
 	for _, o := range []queue.ReapOptions{
-		{Limit: -1}, {Limit: queue.MaxClaim + 1}, {Queues: []string{"a/"}}, {Queues: []string{mail}, Receipt: &r},
+		{Limit: -1}, {Limit: rules.MaxClaim + 1}, {Queues: []string{"a/"}}, {Queues: []string{mail}, Receipt: &r},
 	} {
 		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Reap(s.ctx, o)) })
 	}

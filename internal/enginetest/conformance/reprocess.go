@@ -3,12 +3,14 @@ package conformance
 import (
 	"fmt"
 
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
 var reprocessCases = []testCase{
 	{"returns to its original position", reprocessKeepsPosition},
 	{"resets the failure count", reprocessResetsFailures},
+	{"selects a message by queue and ID", failedByQueueAndID},
 	{"ahead of a pending message", reprocessAhead},
 	{"not while its ID is in flight", reprocessInFlight},
 	{"no such failed message", reprocessNotFailed},
@@ -45,6 +47,41 @@ func reprocessKeepsPosition(s *fixture) {
 	equal(s, "last error", ds[0].LastError, "no")
 }
 
+// The failed name of a message says nothing about its queue or ID.
+func failedByQueueAndID(s *fixture) {
+	failIn := func(name string) queue.Ref {
+		s.put(name, "a")
+		r := s.take(name, "a").Receipt
+		s.retry(r, queue.RetryOptions{MaxFailures: 1})
+		s.Advance(minute)
+		return r.Ref()
+	}
+	shown := func(ref queue.Ref) queue.Ref {
+		e, err := s.Store.ShowFailed(s.ctx, ref)
+		s.must(err)
+		equal(s, "payload", string(e.Payload), string(payloadOf("a")))
+		return e.Ref()
+	}
+	other := failIn(spool) // takes the failed name "a"
+	byID := queue.Ref{Queue: mail, ID: "a"}
+	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, byID) })
+	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Purge(s.ctx, byID) })
+	s.is(s.Store.Purge(s.ctx, queue.Ref{ID: "a"}), queue.ErrInvalidName)
+
+	first := failIn(mail)
+	s.must(s.Store.SetFailedNamespace(s.ctx, mail, "aside"))
+	second := failIn(mail)
+	equal(s, "by ID", shown(byID), second)
+	equal(s, "by generation", shown(first), first)
+	s.put(mail, "a")
+	equal(s, "beside a live generation", shown(byID), second)
+
+	s.must(s.Store.Purge(s.ctx, byID))
+	s.must(s.Store.Reprocess(s.ctx, byID))
+	equal(s, "reprocessed", s.take(mail, "a").Receipt.Ref(), first)
+	equal(s, "the other queue", shown(queue.Ref{Queue: spool, ID: "a"}), other)
+}
+
 func reprocessResetsFailures(s *fixture) {
 	s.put(mail, "a")
 	two := queue.RetryOptions{MaxFailures: 2}
@@ -77,7 +114,7 @@ func reprocessInFlight(s *fixture) {
 	s.put(mail, "a", withPayload("1"))
 	s.fail(s.take(mail, "a").Receipt, "no")
 	s.put(mail, "a", withPayload("2"))
-	again := func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{}) }
+	again := func() error { return byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{}) }
 	d := s.take(mail, "a")
 	s.refuses(queue.ErrInFlight, again) // leased
 	s.Advance(minute)
@@ -94,11 +131,11 @@ func reprocessNotFailed(s *fixture) {
 	s.fail(s.take(mail, "a").Receipt, "no")
 	for _, c := range []struct{ name, space string }{{"b", ""}, {"unknown", ""}, {"a", "elsewhere"}, {"a~g", ""}} {
 		s.refuses(queue.ErrNotFailed, func() error {
-			return s.Store.Reprocess(s.ctx, c.name, queue.ReprocessOptions{Namespace: c.space})
+			return byname.Reprocess(s.ctx, s.Store, c.name, queue.ReprocessOptions{Namespace: c.space})
 		})
 	}
 	s.reprocess("a")
-	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{}) })
+	s.refuses(queue.ErrNotFailed, func() error { return byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{}) })
 }
 
 func reprocessGeneratedName(s *fixture) {
@@ -142,16 +179,16 @@ func reprocessKey(s *fixture) {
 func reprocessOnly(s *fixture) {
 	refused := func(f queue.Failure) {
 		s.Helper()
-		s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{Only: f}) })
-		s.refuses(queue.ErrNotFailed, func() error { return s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Only: f}) })
+		s.refuses(queue.ErrNotFailed, func() error { return byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{Only: f}) })
+		s.refuses(queue.ErrNotFailed, func() error { return byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Only: f}) })
 	}
 	s.failIn(mail, "a")
 	first := s.showFailed("a").Failure()
 	refused(queue.Failure{Generation: first.Generation, Attempts: first.Attempts, At: first.At.Add(-minute)})
-	s.must(s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{Only: first}))
+	s.must(byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{Only: first}))
 	s.fail(s.take(mail, "a").Receipt, "no")
 	refused(first) // a later attempt
-	s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Only: s.showFailed("a").Failure()}))
+	s.must(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Only: s.showFailed("a").Failure()}))
 	s.failIn(mail, "a")
 	refused(first) // another generation
 }

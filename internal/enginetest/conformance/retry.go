@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -68,15 +69,15 @@ func retryNoCause(s *fixture) {
 }
 
 func retryTruncatesCause(s *fixture) {
-	long := strings.Repeat("x", queue.MaxErrorBytes-2) + "\U0001f4ec tail"
+	long := strings.Repeat("x", rules.MaxErrorBytes-2) + "\U0001f4ec tail"
 	s.put(mail, "a")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: long})
-	equal(s, "last error", s.entry(mail, "a").LastError, long[:queue.MaxErrorBytes-2])
+	equal(s, "last error", s.entry(mail, "a").LastError, long[:rules.MaxErrorBytes-2])
 	odd := "line 1\nline 2\x00\xff\"<&>"
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: odd})
 	equal(s, "last error", s.entry(mail, "a").LastError, strings.ToValidUTF8(odd, "\ufffd"))
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: long, MaxFailures: 1})
-	equal(s, "last error", s.showFailed("a").LastError, long[:queue.MaxErrorBytes-2])
+	equal(s, "last error", s.showFailed("a").LastError, long[:rules.MaxErrorBytes-2])
 }
 
 func retryCap(s *fixture) {
@@ -102,9 +103,9 @@ func retryCap(s *fixture) {
 
 func retryDefaultCap(s *fixture) {
 	s.put(mail, "a")
-	for i := range queue.DefaultMaxFailures {
+	for i := range rules.DefaultMaxFailures {
 		want := ""
-		if i == queue.DefaultMaxFailures-1 {
+		if i == rules.DefaultMaxFailures-1 {
 			want = "a"
 		}
 		equal(s, "failed name", s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{}).FailedName, want)
@@ -163,7 +164,7 @@ func retryFreeName(s *fixture) {
 	want := "a~" + e.Generation
 	r := s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1, Cause: "second"})
 	equal(s, "failed name", r.FailedName, want)
-	s.must(queue.CheckFailedName(r.FailedName))
+	s.must(rules.CheckFailedName(r.FailedName))
 	equal(s, "payloads", string(s.showFailed("a").Payload)+string(s.showFailed(want).Payload), "12")
 	equal(s, "ID", s.showFailed(want).ID, "a")
 	s.wantGauges(mail, gauges{failed: 2})
@@ -172,11 +173,11 @@ func retryFreeName(s *fixture) {
 func retryRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
-	for _, delay := range []time.Duration{-1, queue.NoDeadline, queue.MaxLease + 1} {
+	for _, delay := range []time.Duration{-1, queue.NoDeadline, rules.MaxLease + 1} {
 		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Retry(s.ctx, r, queue.RetryOptions{Delay: delay})) })
 		s.refuses(queue.ErrInvalid, func() error {
 			return s.Store.Release(s.ctx, r, queue.ReleaseOptions{Delay: delay})
 		})
 	}
-	s.retry(r, queue.RetryOptions{Delay: queue.MaxLease})
+	s.retry(r, queue.RetryOptions{Delay: rules.MaxLease})
 }

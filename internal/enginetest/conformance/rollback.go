@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -52,7 +53,7 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 		queue.CursorChange{Queue: "only/a/cursor", Cursor: "after"},
 		queue.AckChange{Receipt: child, Result: []byte("1")},
 		queue.CancelChange{Ref: ref(desk, "cancelled")},
-		queue.FlowChange{Flow: node(desk, "root", with(node(spool, "leaf"), unique("leaf", 0)))},
+		node(desk, "root", with(node(spool, "leaf"), unique("leaf", 0))),
 		queue.RunNowChange{Ref: ref(desk, "l")},
 		queue.LoadChange{Queue: desk, ID: "l"},
 		queue.ReplacePayloadChange{Receipt: held, Payload: []byte(`"after"`)},
@@ -95,7 +96,7 @@ func refusedChanges(r queue.Receipt) []refusedChange {
 		{"enqueue of a bad payload", queue.ErrInvalidPayload, queue.EnqueueChange{Queue: mail, Message: message("z", withPayload("{"))}},
 		{"enqueue under a bad ID", queue.ErrInvalidName, queue.EnqueueChange{Queue: mail, Message: message("z/z")}},
 		{"claim of a bad queue", queue.ErrInvalidName, queue.ClaimChange{Queue: "mail/ack"}},
-		{"claim of too many", queue.ErrInvalid, queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: queue.MaxClaim + 1}}},
+		{"claim of too many", queue.ErrInvalid, queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: rules.MaxClaim + 1}}},
 		{"load of an unknown ID", queue.ErrNotFound, queue.LoadChange{Queue: desk, ID: "unknown"}},
 		{"load of a leased message", queue.ErrLeased, queue.LoadChange{Queue: desk, ID: "r"}},
 		{"load under a bad ID", queue.ErrInvalidName, queue.LoadChange{Queue: desk, ID: "r/r"}},
@@ -112,10 +113,10 @@ func refusedChanges(r queue.Receipt) []refusedChange {
 		{"purge under an unknown name", queue.ErrNotFailed, queue.PurgeChange{FailedName: "unknown"}},
 		{"purge in another namespace", queue.ErrNotFailed, queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "spooled"}}},
 		{"purge in a bad namespace", queue.ErrInvalidName, queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "a/"}}},
-		{"flow with a held unique key", queue.ErrDuplicate, queue.FlowChange{Flow: node(mail, "z", with(node(desk, "z"), unique("done", 0)))}},
+		{"flow with a held unique key", queue.ErrDuplicate, node(mail, "z", with(node(desk, "z"), unique("done", 0)))},
 		{"cancel of an unknown ID", queue.ErrNotFound, queue.CancelChange{Ref: ref(mail, "unknown")}},
 		{"run now of a failed message", queue.ErrNotFound, queue.RunNowChange{Ref: ref(mail, "failed")}},
-		{"a cursor too long", queue.ErrTooLarge, queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", queue.MaxCursorBytes+1)}},
+		{"a cursor too long", queue.ErrTooLarge, queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", rules.MaxCursorBytes+1)}},
 		{"no change at all", queue.ErrInvalid, nil},
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -30,11 +31,11 @@ type Engine struct {
 	Parked func() int
 
 	// MaxPayloadBytes is the store's size limit. Zero:
-	// [queue.DefaultMaxPayloadBytes].
+	// [rules.DefaultMaxPayloadBytes].
 	MaxPayloadBytes int
 
 	// MaxPayloadDepth is the store's nesting limit. Zero:
-	// [queue.DefaultMaxPayloadDepth].
+	// [rules.DefaultMaxPayloadDepth].
 	MaxPayloadDepth int
 }
 
@@ -132,10 +133,10 @@ func newFixture(t *testing.T, e Engine) *fixture {
 		e.Jump = e.Advance
 	}
 	if e.MaxPayloadBytes == 0 {
-		e.MaxPayloadBytes = queue.DefaultMaxPayloadBytes
+		e.MaxPayloadBytes = rules.DefaultMaxPayloadBytes
 	}
 	if e.MaxPayloadDepth == 0 {
-		e.MaxPayloadDepth = queue.DefaultMaxPayloadDepth
+		e.MaxPayloadDepth = rules.DefaultMaxPayloadDepth
 	}
 	return &fixture{T: t, Engine: e, ctx: t.Context(), spaces: map[string]bool{"": true}}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -32,7 +33,7 @@ func (s *fixture) snapshot() snapshot {
 		v.live[name] = s.list(name, st.Revision)
 		v.cursors[name], err = s.Store.Cursor(s.ctx, name)
 		s.must(err)
-		v.next[name], err = s.Store.Peek(s.ctx, name, queue.MaxClaim)
+		v.next[name], err = s.Store.Peek(s.ctx, name, rules.MaxClaim)
 		s.must(err)
 	}
 	for space := range s.spaces {
@@ -85,7 +86,7 @@ func (s *fixture) listFailed(f queue.FailedFilter, revision uint64) []queue.Entr
 		return es
 	}
 	for i, e := range es {
-		one, err := s.Store.ShowFailed(s.ctx, e.FailedName, queue.FailedFilter{Namespace: f.Namespace})
+		one, err := s.Store.LookupFailed(s.ctx, e.FailedName, queue.FailedFilter{Namespace: f.Namespace})
 		s.must(err)
 		e.Payload = one.Payload
 		if got, want := entryLine(one), entryLine(e); got != want {
@@ -101,7 +102,7 @@ func (s *fixture) pages(revision uint64, page func(queue.ListOptions) (queue.Pag
 	s.Helper()
 	var es []queue.Entry
 	for after := ""; ; {
-		p, err := page(queue.ListOptions{After: after, Limit: queue.MaxClaim})
+		p, err := page(queue.ListOptions{After: after, Limit: rules.MaxClaim})
 		s.must(err)
 		if p.Revision != revision || !p.Confirmed {
 			s.Fatalf("a page of revision %d, confirmed %v; want revision %d", p.Revision, p.Confirmed, revision)

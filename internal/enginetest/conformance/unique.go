@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -47,13 +48,13 @@ func uniqueText(s *fixture) {
 func uniqueWindow(s *fixture) {
 	a := s.put(mail, "a", unique("u", 0))
 	s.running()
-	s.Advance(2 * queue.DefaultUniqueFor)
+	s.Advance(2 * rules.DefaultUniqueFor)
 	s.reapOne()
 	s.holdsUnique(a, "u")
 	s.ack(s.running())
 	s.put(mail, "a") // the ID is free
 	s.clear(mail, true, 1)
-	s.Advance(queue.DefaultUniqueFor - time.Millisecond)
+	s.Advance(rules.DefaultUniqueFor - time.Millisecond)
 	s.holdsUnique(a, "u")
 	s.Advance(time.Millisecond)
 	a = s.put(mail, "a", unique("u", 0))

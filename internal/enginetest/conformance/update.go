@@ -6,10 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
 var updateCases = []testCase{
+	{"accepts pointers to changes", pointersToChanges},
 	{"every kind of change is validated", updateValidatesChanges},
 	{"nothing to change", updateNothing},
 	{"every change, each with its outcome", updateEvery},
@@ -189,8 +191,8 @@ func updateValidatesChanges(s *fixture) {
 		{queue.PurgeChange{FailedName: "a", Options: queue.PurgeOptions{Namespace: ".."}}, queue.ErrInvalidName},
 		{queue.CursorChange{Queue: "a//b"}, queue.ErrInvalidName},
 		{queue.CursorChange{Queue: "a", Cursor: "\xff"}, queue.ErrInvalid},
-		{queue.CursorChange{Queue: "a", Cursor: strings.Repeat("x", queue.MaxCursorBytes+1)}, queue.ErrTooLarge},
-		{queue.FlowChange{Flow: node("a", "b", node("a/", "c"))}, queue.ErrInvalidName},
+		{queue.CursorChange{Queue: "a", Cursor: strings.Repeat("x", rules.MaxCursorBytes+1)}, queue.ErrTooLarge},
+		{node("a", "b", node("a/", "c")), queue.ErrInvalidName},
 		{queue.CancelChange{Ref: ref("a", "")}, queue.ErrInvalidName},
 		{queue.RunNowChange{Ref: queue.Ref{Queue: "a", ID: "b", Generation: "c d"}}, queue.ErrInvalidName},
 		{nil, queue.ErrInvalid},
@@ -198,7 +200,18 @@ func updateValidatesChanges(s *fixture) {
 	} {
 		s.refusedAt(1, c.want, valid, c.bad, valid)
 	}
-	changes := slices.Repeat([]queue.Change{valid}, queue.MaxUpdate+1)
+	changes := slices.Repeat([]queue.Change{valid}, rules.MaxUpdate+1)
 	s.refuses(queue.ErrTooLarge, func() error { return errOf(s.Store.Update(s.ctx, changes...)) })
 	s.update(changes[1:]...)
+}
+
+func pointersToChanges(s *fixture) {
+	s.put(mail, "a")
+	r := s.take(mail, "a").Receipt
+	s.refusedAt(0, queue.ErrInvalid, (*queue.AckChange)(nil))
+	next := queue.New[int](s.Store, spool)
+	_, err := s.Store.Update(s.ctx, &queue.AckChange{Receipt: r}, new(next.Change(1, queue.EnqueueOptions{})), new(next.Flow(2, queue.EnqueueOptions{})))
+	s.must(err)
+	s.wantGauges(mail, gauges{})
+	s.wantGauges(spool, gauges{ready: 2})
 }

@@ -104,7 +104,7 @@ func change(st Step) (queue.Change, error) {
 	case Fail:
 		return queue.FailChange{Receipt: r, Options: queue.FailOptions{Cause: st.Cause, As: st.As}}, nil
 	case EnqueueFlow:
-		return queue.FlowChange{Flow: flowOf(st)}, nil
+		return flowOf(st), nil
 	case Cancel:
 		return queue.CancelChange{Ref: refOf(st)}, nil
 	case RunNow:

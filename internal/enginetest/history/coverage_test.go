@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/engine/memory"
 )
 
-// rules returns the argument of every call of Model.reach.
-func rules(t *testing.T) (list []string) {
+// modelRules returns the argument of every call of Model.reach.
+func modelRules(t *testing.T) (list []string) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
@@ -38,14 +38,14 @@ func rules(t *testing.T) (list []string) {
 // sequence starts in the same way. Run with -v to see the counts.
 func TestMixesReachEveryRule(t *testing.T) {
 	const often, limit = 3, 5000
-	rules, reached := rules(t), map[string]int{}
+	all, reached := modelRules(t), map[string]int{}
 	rare := func(rule string) bool { return reached[rule] < often }
 	var histories uint64
-	for ; histories < limit && slices.ContainsFunc(rules, rare); histories++ {
+	for ; histories < limit && slices.ContainsFunc(all, rare); histories++ {
 		countRules(t, histories, reached)
 	}
 	t.Logf("%d histories", histories)
-	for _, rule := range rules {
+	for _, rule := range all {
 		t.Logf("%5d  %s", reached[rule], rule)
 		if rare(rule) {
 			t.Errorf("reached only %d times: %s", reached[rule], rule)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -74,7 +75,7 @@ func (m *Model) newMessage(st Step, i int) *message {
 	return &message{
 		place: place{queue: st.Queue}, id: st.IDs[i], key: nth(st.Keys, i),
 		notBefore: max(st.NotBefore, m.later(st.Delay)), priority: st.Priority, retention: st.Retention,
-		unique: nth(st.Uniques, i), uniqueFor: cmp.Or(st.UniqueFor, queue.DefaultUniqueFor),
+		unique: nth(st.Uniques, i), uniqueFor: cmp.Or(st.UniqueFor, rules.DefaultUniqueFor),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -127,7 +128,7 @@ func (x Mix) messageOptions(st *Step, rng *rand.Rand) {
 		st.IfExists = pick(rng, queue.Refuse, queue.Keep, queue.Replace, queue.Replace)
 	}
 	if x.has(Priorities) {
-		st.Priority = pick(rng, 0, 0, 1, queue.MaxPriority)
+		st.Priority = pick(rng, 0, 0, 1, rules.MaxPriority)
 	}
 	if x.has(Outcomes) {
 		st.Retention = pick(rng, 0, x.period(), far)

@@ -84,7 +84,7 @@ func (m *Model) endedLast(name, id string) *message {
 	return m.newest(func(x *message) bool { return x.queue == name && x.id == id && x.last && m.known(x) })
 }
 
-// tracked returns the generation that a step of a queue.Tracker selects, or nil.
+// tracked returns the generation that a step of a queue.Store selects, or nil.
 func (m *Model) tracked(st Step) *message {
 	if live := m.selected(st.Queue, st.IDs[0], st.Gen); live != nil {
 		return live[len(live)-1]

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -78,9 +79,9 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	case Reap:
 		return reap(ctx, s, st, r)
 	case Reprocess:
-		err = s.Reprocess(ctx, st.IDs[0], queue.ReprocessOptions{Namespace: st.Space, WithoutChildren: st.WithoutChildren})
+		err = byname.Reprocess(ctx, s, st.IDs[0], queue.ReprocessOptions{Namespace: st.Space, WithoutChildren: st.WithoutChildren})
 	case Purge:
-		err = s.Purge(ctx, st.IDs[0], queue.PurgeOptions{Namespace: st.Space})
+		err = byname.Purge(ctx, s, st.IDs[0], queue.PurgeOptions{Namespace: st.Space})
 	case Clear:
 		a.Count, err = s.Clear(ctx, st.Queue, queue.ClearOptions{Leased: st.Leased})
 	case DeleteQueue:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -22,11 +23,11 @@ func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 		a.Cursor, err = s.Cursor(ctx, st.Queue)
 	case List:
 		var page queue.Page
-		page, err = s.List(ctx, st.Queue, queue.ListOptions{State: st.State, Key: st.Key, Limit: queue.MaxClaim})
+		page, err = s.List(ctx, st.Queue, queue.ListOptions{State: st.State, Key: st.Key, Limit: rules.MaxClaim})
 		a.Revision, entries = page.Revision, page.Entries
 	case ListFailed:
 		var page queue.Page
-		page, err = s.ListFailed(ctx, queue.FailedFilter{Namespace: st.Space, Queue: st.Queue}, queue.ListOptions{Limit: queue.MaxClaim})
+		page, err = s.ListFailed(ctx, queue.FailedFilter{Namespace: st.Space, Queue: st.Queue}, queue.ListOptions{Limit: rules.MaxClaim})
 		a.Revision, entries = page.Revision, page.Entries
 	case Peek:
 		entries, err = s.Peek(ctx, st.Queue, st.N)

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -58,7 +60,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 	case Retry:
 		x.expiries = counted
 		x.lastError = cmp.Or(st.Cause, x.lastError)
-		if x.attempts-x.uncounted-x.expiries >= cmp.Or(st.Most, queue.DefaultMaxFailures) {
+		if x.attempts-x.uncounted-x.expiries >= cmp.Or(st.Most, rules.DefaultMaxFailures) {
 			want.Failed = m.fail(x, got.Failed)
 			return want
 		}
@@ -94,14 +96,14 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 }
 
 // leaseEnded reports whether a lease has ended, and why.
-func (m *Model) leaseEnded(x *message) (queue.ReapCause, bool) {
+func (m *Model) leaseEnded(x *message) (string, bool) {
 	switch {
 	case x.phase != leased:
 		return "", false
 	case x.deadline != 0 && m.past(x.deadline):
-		return queue.ByDeadline, true
+		return diag.ByDeadline, true
 	}
-	return queue.ByWorkerDeath, x.holder != "" && slices.Contains(m.dead, x.holder)
+	return diag.ByWorkerDeath, x.holder != "" && slices.Contains(m.dead, x.holder)
 }
 
 // reap applies the first commit of a Reap.
@@ -114,7 +116,7 @@ func (m *Model) reap(st Step, got *Result) (want Result) {
 		case x.phase == reaped:
 			return stale(x)
 		}
-		return Result{Reaped: []Reaped{m.expire(x, queue.ByOperator, st, nth(got.Reaped, 0))}}
+		return Result{Reaped: []Reaped{m.expire(x, diag.ByOperator, st, nth(got.Reaped, 0))}}
 	}
 	names := st.Queues
 	if len(names) == 0 {
@@ -122,7 +124,7 @@ func (m *Model) reap(st Step, got *Result) (want Result) {
 	}
 	for _, name := range names {
 		for _, x := range m.live(name) {
-			if why, ended := m.leaseEnded(x); ended && len(want.Reaped) < cmp.Or(st.N, queue.DefaultReapLimit) {
+			if why, ended := m.leaseEnded(x); ended && len(want.Reaped) < cmp.Or(st.N, rules.DefaultReapLimit) {
 				want.Reaped = append(want.Reaped, m.expire(x, why, st, nth(got.Reaped, len(want.Reaped))))
 			}
 		}
@@ -131,10 +133,10 @@ func (m *Model) reap(st Step, got *Result) (want Result) {
 }
 
 // expire reaps one lease. It learns an unknown generation from got.
-func (m *Model) expire(x *message, why queue.ReapCause, st Step, got Reaped) Reaped {
+func (m *Model) expire(x *message, why string, st Step, got Reaped) Reaped {
 	x.expiries++
 	x.phase = reaped
-	if why == queue.ByWorkerDeath {
+	if why == diag.ByWorkerDeath {
 		x.holder = ""
 	}
 	m.queue(x.queue).counters.Reaped++
@@ -143,7 +145,7 @@ func (m *Model) expire(x *message, why queue.ReapCause, st Step, got Reaped) Rea
 	case x.cancelling:
 		m.reach("cancel: a reap ends a marked message")
 		m.end(x, cancelled)
-	case x.expiries >= cmp.Or(st.Most, queue.DefaultMaxExpiries):
+	case x.expiries >= cmp.Or(st.Most, rules.DefaultMaxExpiries):
 		text := fmt.Sprintf("lease expired %d times", x.expiries)
 		if x.lastError != "" {
 			text += "; last error: " + x.lastError

@@ -41,10 +41,7 @@ type Handle struct {
 }
 
 // Store is what the simulation uses of an engine.
-type Store interface {
-	queue.Store
-	queue.Collector
-}
+type Store = queue.Store
 
 // A Disk holds a store that refuses enqueues below [MinFreeBytes].
 type Disk interface {

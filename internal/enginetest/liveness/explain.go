@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -24,22 +25,22 @@ func (s *sim) explain(j *job, e queue.Entry) (wait time.Duration, objection stri
 		return s.explainLease(j, e)
 	}
 	switch b := e.Blocker; b.Reason {
-	case queue.BlockedBySchedule:
+	case diag.BlockedBySchedule:
 		return s.explainDelay(b.Until, j.due)
-	case queue.BlockedByBackoff:
+	case diag.BlockedByBackoff:
 		return s.explainDelay(b.Until, s.backoffLimit(j))
-	case queue.BlockedByKind:
+	case diag.BlockedByKind:
 		return s.explainKind(j, b)
-	case queue.BlockedByPause:
+	case diag.BlockedByPause:
 		if !s.paused || j.queue != pausedQueue {
 			return 0, "the queue is not paused"
 		}
 		return indefinitely, ""
-	case queue.BlockedByRate:
+	case diag.BlockedByRate:
 		return s.explainRate(j, b)
-	case queue.BlockedByWorkers:
+	case diag.BlockedByWorkers:
 		return s.explainWorkers(j)
-	case queue.BlockedByGeneration, queue.BlockedByChildren, queue.BlockedByKey, queue.BlockedByConcurrency, queue.BlockedByPriority:
+	case diag.BlockedByGeneration, diag.BlockedByChildren, diag.BlockedByKey, diag.BlockedByConcurrency, diag.BlockedByPriority:
 		return s.explainBehind(j, b)
 	}
 	return 0, "no fault has that effect"
@@ -150,15 +151,15 @@ func (s *sim) explainBehind(j *job, b queue.Blocker) (time.Duration, string) {
 	}
 	var blocks bool
 	switch sameQueue := other.queue == j.queue; b.Reason {
-	case queue.BlockedByGeneration:
+	case diag.BlockedByGeneration:
 		blocks = sameQueue && other.ref.ID == j.ref.ID
-	case queue.BlockedByChildren:
+	case diag.BlockedByChildren:
 		blocks = other.parent == j
-	case queue.BlockedByKey:
+	case diag.BlockedByKey:
 		blocks = sameQueue && j.message.Key != "" && other.message.Key == j.message.Key
-	case queue.BlockedByConcurrency:
+	case diag.BlockedByConcurrency:
 		blocks = sameQueue && e.State == queue.Processing && s.atConcurrencyLimit(j.queue)
-	case queue.BlockedByPriority:
+	case diag.BlockedByPriority:
 		blocks = sameQueue && e.State == queue.Ready && other.message.Priority > j.message.Priority
 	}
 	if !blocks {
@@ -170,7 +171,7 @@ func (s *sim) explainBehind(j *job, b queue.Blocker) (time.Duration, string) {
 		}
 	}
 	j.behind = other
-	if b.Reason == queue.BlockedByConcurrency && s.limits.Concurrency > 1 {
+	if b.Reason == diag.BlockedByConcurrency && s.limits.Concurrency > 1 {
 		return 0, "" // another slot may become free first
 	}
 	return max(time.Until(other.excused), 0), ""

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -129,7 +130,7 @@ func (p *producer) reprocessAll() {
 	}
 	for i, j := range jobs {
 		err := p.call(func(ctx context.Context, store queue.Store) error {
-			return store.Reprocess(ctx, names[i], queue.ReprocessOptions{})
+			return byname.Reprocess(ctx, store, names[i], queue.ReprocessOptions{})
 		})
 		p.note(j.name, "Reprocess returns %v", err)
 		for ; err == nil && j != nil; j = j.parent { // a parent may return with its child

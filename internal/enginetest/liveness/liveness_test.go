@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -124,6 +125,12 @@ func (m mutant) WaitDue(ctx context.Context, queues ...string) error {
 }
 
 func (m mutant) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	if len(changes) == 1 && m.bug == ignoresLostChildren {
+		if c, ok := changes[0].(queue.ReprocessChange); ok {
+			c.Options.WithoutChildren = true
+			changes = []queue.Change{c}
+		}
+	}
 	if m.bug == refusesLargeFollowUps && payloadBytes(changes) > maxCallBytes/2 {
 		return nil, queue.ErrInvalid
 	}
@@ -158,7 +165,7 @@ func (m mutant) Show(ctx context.Context, name, id string) ([]queue.Entry, error
 	entries, err := m.Store.Show(ctx, name, id)
 	if m.bug == blamesPause {
 		for i := range entries {
-			entries[i].Blocker = queue.Blocker{Reason: queue.BlockedByPause}
+			entries[i].Blocker = queue.Blocker{Reason: diag.BlockedByPause}
 		}
 	}
 	return entries, err
@@ -200,11 +207,6 @@ func (m mutant) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued
 	return m.Store.EnqueueFlow(ctx, f)
 }
 
-func (m mutant) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
-	o.WithoutChildren = m.bug == ignoresLostChildren
-	return m.Store.Reprocess(ctx, name, o)
-}
-
 func (m mutant) WaitGarbage(ctx context.Context) error {
 	if m.bug != collectsWithoutPause {
 		return m.Store.WaitGarbage(ctx)
@@ -226,7 +228,7 @@ func (m mutant) Health(ctx context.Context, o queue.HealthOptions) (queue.Health
 	case hidesFindings:
 		h.Findings = nil
 	case inventsFinding:
-		h.Findings = append(h.Findings, queue.Finding{Code: queue.FindingLowSpace, Remedy: "none"})
+		h.Findings = append(h.Findings, queue.Finding{Code: diag.FindingLowSpace, Remedy: "none"})
 	case writesInHealth:
 		m.heartbeat(ctx)
 	}

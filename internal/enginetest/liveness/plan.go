@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -36,8 +37,8 @@ type plan struct {
 
 func newPlan(r dice) plan {
 	p := plan{
-		lease:        pick(r, 10*time.Second, 30*time.Second, worker.DefaultLease),
-		reapEvery:    pick(r, worker.DefaultReapEvery, 30*time.Second, time.Minute),
+		lease:        pick(r, 10*time.Second, 30*time.Second, queue.DefaultLease),
+		reapEvery:    pick(r, rules.DefaultReapEvery, 30*time.Second, time.Minute),
 		collectEvery: pick(r, 10*time.Minute, time.Hour, time.Hour),
 		retry:        worker.RetryPolicy{Max: time.Minute, MaxFailures: 5, MaxExpiries: pick[uint64](r, 4, 5, 10)},
 		limits:       queue.Settings{Concurrency: pick(r, 0, 1, 2)},

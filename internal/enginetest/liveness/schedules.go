@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -82,7 +83,7 @@ func (s *sim) auditSchedules() {
 }
 
 func (s *sim) liveTicks(c *schedule) (ticks []queue.Entry) {
-	page, err := s.observer.handle.Store.List(context.Background(), c.Queue, queue.ListOptions{Limit: queue.MaxClaim})
+	page, err := s.observer.handle.Store.List(context.Background(), c.Queue, queue.ListOptions{Limit: rules.MaxClaim})
 	s.must(err)
 	for _, e := range page.Entries {
 		if strings.HasPrefix(e.ID, c.Name) {

@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/enginetest/conformance"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -47,7 +49,7 @@ func crashingMessage(t *testing.T, e conformance.Engine) {
 		if err != nil && !errors.Is(err, queue.ErrClosed) {
 			t.Fatal(err)
 		}
-		e.Advance(2 * worker.DefaultLease)
+		e.Advance(2 * queue.DefaultLease)
 	})
 }
 
@@ -68,11 +70,11 @@ func (s *mortalStore) Update(ctx context.Context, changes ...queue.Change) ([]qu
 // end in [RunCrashing] and leave the leases of a crash ready to be reaped.
 func CheckCrashes(t *testing.T, store queue.Store, run func()) {
 	enqueue(t, store, 20, "")
-	for range queue.DefaultMaxExpiries + 1 {
+	for range rules.DefaultMaxExpiries + 1 {
 		run()
 	}
 	wantCounts(t, store, 19, 1)
-	if _, err := store.ShowFailed(t.Context(), crashing, queue.FailedFilter{}); err != nil {
+	if _, err := store.LookupFailed(t.Context(), crashing, queue.FailedFilter{}); err != nil {
 		t.Errorf("the crashing message has not failed: %v", err)
 	}
 }
@@ -144,7 +146,7 @@ func unknownKind(t *testing.T, e conformance.Engine) {
 		t.Fatal(err)
 	}
 	// The lease outlasts all steps of the clock.
-	o := worker.Options{Concurrency: 50, Lease: queue.MaxLease, Retry: worker.RetryPolicy{MaxFailures: 5}}
+	o := worker.Options{Concurrency: 50, Lease: rules.MaxLease, Retry: worker.RetryPolicy{MaxFailures: 5}}
 	runOld := func(ctx context.Context, returned func()) {
 		o := o
 		o.Observe = func(e worker.Event) {
@@ -189,7 +191,7 @@ func reportsUnhandled(t *testing.T, store queue.Store) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.ContainsFunc(health.Findings, func(f queue.Finding) bool { return f.Code == queue.FindingUnhandledKind })
+	return slices.ContainsFunc(health.Findings, func(f queue.Finding) bool { return f.Code == diag.FindingUnhandledKind })
 }
 
 // untilComplete runs a worker until the queue is complete or ctx ends.

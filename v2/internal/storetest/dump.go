@@ -75,7 +75,7 @@ func DumpStore(s *holdfast.Store) (string, error) {
 			return "", err
 		}
 		for _, e := range failed.Entries {
-			x, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: space})
+			x, err := s.LookupFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: space})
 			if err != nil {
 				return "", err
 			}

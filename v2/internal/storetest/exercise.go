@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -68,9 +70,9 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 		{"show", func() error { _, err := s.Show(ctx, "mail", held[4].Receipt.ID); return err }},
 		{"list failed", func() error { _, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}); return err }},
 		{"show failed", func() error {
-			return Second(s.ShowFailed(ctx, held[3].Receipt.ID, queue.FailedFilter{}))
+			return Second(s.LookupFailed(ctx, held[3].Receipt.ID, queue.FailedFilter{}))
 		}},
-		{"purge", func() error { return s.Purge(ctx, held[3].Receipt.ID, queue.PurgeOptions{}) }},
+		{"purge", func() error { return byname.Purge(ctx, s, held[3].Receipt.ID, queue.PurgeOptions{}) }},
 	}
 	last := []apiStep{
 		{"clear", func() error { _, err := s.Clear(ctx, "mail", queue.ClearOptions{Leased: true}); return err }},
@@ -131,7 +133,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 			return errors.Join(err, mustCount(len(held), n))
 		}
 	}
-	reap := func(n int, why queue.ReapCause, o queue.ReapOptions) error {
+	reap := func(n int, why string, o queue.ReapOptions) error {
 		rs, err := s.Reap(ctx, o)
 		for _, r := range rs {
 			if r.Cause != why {
@@ -160,10 +162,10 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 			return Second(s.Retry(ctx, held[1].Receipt, queue.RetryOptions{MaxFailures: 1}))
 		}},
 		{"snooze", func() error { return s.Release(ctx, held[2].Receipt, queue.ReleaseOptions{Delay: time.Hour}) }},
-		{"reap one", func() error { return reap(1, queue.ByOperator, queue.ReapOptions{Receipt: &held[3].Receipt}) }},
+		{"reap one", func() error { return reap(1, diag.ByOperator, queue.ReapOptions{Receipt: &held[3].Receipt}) }},
 		{"extend what was reaped", func() error { _, err := s.Extend(ctx, held[3].Receipt, time.Hour); return err }},
 		{"reap skips live holders", func() error { return reap(0, "", queue.ReapOptions{}) }},
-		{"reprocess", func() error { return s.Reprocess(ctx, held[1].Receipt.ID, queue.ReprocessOptions{}) }},
+		{"reprocess", func() error { return byname.Reprocess(ctx, s, held[1].Receipt.ID, queue.ReprocessOptions{}) }},
 		{"holder", func() error {
 			file, err := s.Holder(ctx)
 			if err != nil {
@@ -173,7 +175,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 		}},
 		{"reap a dead holder", func() error {
 			claims := leaveDeadHolder(ctx, dir, "lease")
-			return errors.Join(claims, reap(1, queue.ByWorkerDeath, queue.ReapOptions{}))
+			return errors.Join(claims, reap(1, diag.ByWorkerDeath, queue.ReapOptions{}))
 		}},
 		{"failed namespace", func() error { return s.SetFailedNamespace(ctx, "lease", "aside") }},
 		{"update", func() error {
@@ -210,7 +212,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 			if err != nil {
 				return err
 			}
-			return s.Purge(ctx, page.Entries[0].FailedName, queue.PurgeOptions{Namespace: "aside"})
+			return byname.Purge(ctx, s, page.Entries[0].FailedName, queue.PurgeOptions{Namespace: "aside"})
 		}},
 		{"wait for a message", func() error {
 			wait := func(waiter *holdfast.Store) error { return waiter.WaitDue(ctx, "awaited") }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -35,7 +36,7 @@ func (p Payload) Read(r *disk.PayloadReader) (data []byte, damage string, err er
 		return nil, damage, err
 	}
 	// Apply no size or depth limit: the producer may have had higher ones.
-	if err := queue.CheckPayload(data, len(data), len(data)); err != nil {
+	if err := rules.CheckPayload(data, len(data), len(data)); err != nil {
 		return nil, err.Error(), nil
 	}
 	return data, "", nil

@@ -37,7 +37,6 @@ type fixture struct {
 
 type memoryStore struct {
 	*memory.Store
-	queue.Resolver // unused: commits in memory are never uncertain
 }
 
 func onMemory(f *fixture) {

@@ -50,7 +50,6 @@ func TestDashboard(t *testing.T) {
 
 type store struct {
 	queue.Store
-	queue.Resolver // unused: commits in memory are never uncertain
 }
 
 func (store) ID() string { return "5f2c81d0" }

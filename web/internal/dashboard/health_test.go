@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
 )
@@ -27,9 +28,9 @@ func (p *page) checkWidths(name string) {
 func testHealthBanner(p *page) {
 	enqueue(p.store, "emails", "email", 3, 0)
 	report := queue.Health{Findings: []queue.Finding{
-		{Code: queue.FindingStuckLock, Severity: queue.Outage, Since: time.Now().Add(-time.Hour), Detail: "process 4711 holds the lock and has not finished its commit", Remedy: "resume or end that process, then run holdfast recover"},
-		{Code: queue.FindingPaused, Severity: queue.Warning, Queue: "emails", Detail: "3 ready messages wait because the queue is paused", Remedy: "run holdfast resume emails"},
-		{Code: queue.FindingUnclaimed, Severity: queue.Warning, Queue: "reports", Detail: "nobody claims 1 ready message", Remedy: "run holdfast work reports"},
+		{Code: diag.FindingStuckLock, Severity: queue.Outage, Since: time.Now().Add(-time.Hour), Detail: "process 4711 holds the lock and has not finished its commit", Remedy: "resume or end that process, then run holdfast recover"},
+		{Code: diag.FindingPaused, Severity: queue.Warning, Queue: "emails", Detail: "3 ready messages wait because the queue is paused", Remedy: "run holdfast resume emails"},
+		{Code: diag.FindingUnclaimed, Severity: queue.Warning, Queue: "reports", Detail: "nobody claims 1 ready message", Remedy: "run holdfast work reports"},
 	}}
 	serveReport := func(w http.ResponseWriter, _ *http.Request) {
 		check(json.NewEncoder(w).Encode(forms.HealthOf(report, "--dir /data/data/com.termux/files/home/a-long-directory-name/jobs")))

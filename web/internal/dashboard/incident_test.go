@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"testing"
 
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/web"
 )
@@ -86,7 +87,7 @@ func testPartialBulk(p *page) {
 	p.click("th input", "")
 	p.click("button", "Purge 25")
 	p.see("dialog h2", "25")
-	check(p.store.Reprocess(ctx, "job-00003", queue.ReprocessOptions{}))
+	check(byname.Reprocess(ctx, p.store, "job-00003", queue.ReprocessOptions{}))
 
 	p.intercept("/v1/purge-selection", dropConnection)
 	p.click("dialog [type=submit]", "")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -55,7 +56,7 @@ func testKeyboard(p *page) {
 	p.see("a:focus", "job-00002")
 
 	// When a refresh removes the focused row, the next one takes over.
-	check(p.store.Purge(ctx, "job-00002", queue.PurgeOptions{}))
+	check(byname.Purge(ctx, p.store, "job-00002", queue.PurgeOptions{}))
 	p.see("a:focus", "job-00003")
 	p.see("tr:has(:checked)", "job-00001")
 

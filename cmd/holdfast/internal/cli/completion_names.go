@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -147,7 +148,7 @@ func namespaces(ctx context.Context, s session.Store, _ completionInput) ([]stri
 }
 
 func liveIDs(ctx context.Context, s session.Store, t completionInput) ([]string, error) {
-	if queue.CheckQueue(t.args[0]) != nil {
+	if rules.CheckQueue(t.args[0]) != nil {
 		return nil, nil
 	}
 	return namesWithPrefix(t.word, func(e queue.Entry) string { return e.ID }, func(o queue.ListOptions) (queue.Page, error) {

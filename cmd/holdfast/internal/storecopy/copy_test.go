@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -77,7 +78,7 @@ func TestRestartAfterSourceChanged(t *testing.T) {
 		for n := 2; n <= 8; n += 3 { // up to the last page
 			from, to := fill(memory.New(nil)), create()
 			wantError(t, errOf(Copy(ctx, side(from), killedAfter(to, n), small)), errKilled)
-			wantError(t, errOf(Copy(ctx, side(to), side(memory.New(nil)), small)), queue.ErrCopying)
+			wantError(t, errOf(Copy(ctx, side(to), side(memory.New(nil)), small)), core.ErrCopying)
 			must(from.DeleteQueue(ctx, "mail/out"))
 			wantError(t, errOf(Copy(ctx, side(from), side(to), small)), ErrSourceChanged)
 
@@ -208,7 +209,7 @@ func TestUnfinishedRemovalInSource(t *testing.T) {
 }
 
 func TestLargePayloadsGoOnePerStep(t *testing.T) {
-	sizes := []int{core.ExportBytes, queue.DefaultMaxPayloadBytes}
+	sizes := []int{core.ExportBytes, rules.DefaultMaxPayloadBytes}
 	if testing.Short() || testrun.RaceDetector() {
 		sizes = sizes[:1]
 	}

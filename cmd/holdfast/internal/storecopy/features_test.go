@@ -13,6 +13,8 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -57,7 +59,7 @@ func fillFeatures(s store) (past queue.Ref) {
 	add("limited", queue.Message{})
 	check(s.Ack(ctx, must(s.Claim(ctx, "limited", queue.ClaimOptions{})).Deliveries[0].Receipt))
 	add("limited", queue.Message{ID: "low", Priority: 1, Unique: "live"})
-	high := queue.Message{ID: "high", Priority: queue.MaxPriority, Kind: "mail", Headers: map[string]string{"to": "a\nb"}, Payload: one}
+	high := queue.Message{ID: "high", Priority: rules.MaxPriority, Kind: "mail", Headers: map[string]string{"to": "a\nb"}, Payload: one}
 	add("limited", high)
 	must(s.SetPeriodic(ctx, queue.Periodic{Queue: "clock", Name: "leap", Cron: "30 2 29 2 *", Zone: "Europe/Oslo", SkipMissed: true, Message: high}))
 
@@ -104,7 +106,7 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 	equal(outcome("jobs", "stopped"), "cancelled:cancelled")
 	equal(outcome("parents", "doomed"), "failed:child jobs/stopped was cancelled")
 
-	check(to.Reprocess(ctx, "broken", queue.ReprocessOptions{}))
+	check(byname.Reprocess(ctx, to, "broken", queue.ReprocessOptions{}))
 	equal(claim("parents"), "[]")
 	equal(claim("jobs"), "[running broken]")
 	equal(claim("parents"), "[half 3 4]")
@@ -131,11 +133,11 @@ func TestFeaturesSurviveRestartAndResume(t *testing.T) {
 }
 
 func TestLargeResults(t *testing.T) {
-	const perPage = core.ExportBytes / queue.MaxInlineBytes
+	const perPage = core.ExportBytes / rules.MaxInlineBytes
 	from := memory.New(nil)
 	for range perPage + 10 {
 		e := must(from.Enqueue(ctx, "q", queue.Message{Payload: one, Retention: time.Hour}))
-		check(from.AckWithResult(ctx, load(from, "q", e.ID), bytes.Repeat(one, queue.MaxInlineBytes)))
+		check(from.AckWithResult(ctx, load(from, "q", e.ID), bytes.Repeat(one, rules.MaxInlineBytes)))
 	}
 	forEngines(t, func(t *testing.T, create func() store) {
 		to := create()

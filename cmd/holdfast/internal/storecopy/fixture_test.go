@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -109,7 +110,7 @@ func fill(s store) store {
 	must(s.Retry(ctx, claimed("mail", "retried", "k4"), queue.RetryOptions{Delay: time.Hour, Cause: "timeout"}))
 	enqueue(s, "mail", "behind", "k4", 0)
 	must(s.Reap(ctx, queue.ReapOptions{Receipt: new(claimed("mail", "reaped", ""))}))
-	check(s.Reprocess(ctx, must(s.Fail(ctx, claimed("mail", "again", ""), queue.FailOptions{Cause: "once"})), queue.ReprocessOptions{}))
+	check(byname.Reprocess(ctx, s, must(s.Fail(ctx, claimed("mail", "again", ""), queue.FailOptions{Cause: "once"})), queue.ReprocessOptions{}))
 	for _, namespace := range []string{"", "", "aside"} {
 		check(s.SetFailedNamespace(ctx, "mail/out", namespace))
 		must(s.Retry(ctx, claimed("mail/out", "bad", "k"), queue.RetryOptions{MaxFailures: 1, Cause: "bounced"}))
@@ -142,7 +143,7 @@ func dump(s store) string {
 	}
 	for _, f := range []queue.FailedFilter{{}, {Namespace: "aside", Queue: "mail/out"}} {
 		for _, e := range must(s.ListFailed(ctx, f, queue.ListOptions{})).Entries {
-			add(must(s.ShowFailed(ctx, e.FailedName, f)))
+			add(must(s.LookupFailed(ctx, e.FailedName, f)))
 		}
 	}
 	return b.String()
@@ -168,7 +169,7 @@ func wantClosed(t *testing.T, s store) {
 		errOf(s.Claim(ctx, "mail", queue.ClaimOptions{})), errOf(s.Reap(ctx, queue.ReapOptions{})),
 		errOf(s.DeleteQueue(ctx, "mail")), errOf(s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})),
 	} {
-		if !errors.Is(err, queue.ErrCopying) {
+		if !errors.Is(err, core.ErrCopying) {
 			t.Fatalf("call %d: got %v, want ErrCopying", i, err)
 		}
 	}

@@ -111,7 +111,7 @@ func (c *copier) readSource(ctx context.Context, after string, limit int) (core.
 func (c *copier) checkSource(page core.Exported) error {
 	switch {
 	case page.Marker != "":
-		return queue.ErrCopying
+		return core.ErrCopying
 	case page.Unconfirmed:
 		return ErrUnconfirmed
 	case page.Revision != c.revision:

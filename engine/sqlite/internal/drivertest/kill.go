@@ -75,7 +75,7 @@ func placeOrder(ctx context.Context, db *sql.DB, s *sqlite.Store, id string) err
 	if _, err := tx.ExecContext(ctx, "INSERT INTO orders VALUES (?)", id); err != nil {
 		return err
 	}
-	if _, err := s.EnqueueTx(ctx, tx, "orders", message(id)); err != nil {
+	if _, err := s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "orders", Message: message(id)}); err != nil {
 		return err
 	}
 	return tx.Commit()

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -149,7 +150,7 @@ func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
 		r.lease, r.leaseEnd = *m.Lease, cmp.Or(m.Lease.BootDeadline, m.Lease.Deadline, never)
 	}
 	if m.Meta != nil && m.Meta.Priority > 0 && m.State == queue.Ready {
-		r.prioritized, r.priorityRank = true, int64(queue.MaxPriority-m.Meta.Priority)
+		r.prioritized, r.priorityRank = true, int64(rules.MaxPriority-m.Meta.Priority)
 	}
 	switch {
 	case m.Key == "" || m.State == queue.Processing:

@@ -34,7 +34,7 @@ func TestResultsAndFlows(t *testing.T) {
 }
 
 func TestFollowUpThroughMiddleware(t *testing.T) {
-	got := worker.Try(t.Context(), signUp, "ann", worker.TryOptions{Options: worker.Options{Middleware: []worker.Middleware{logTenant}}})
+	got := worker.Try(t.Context(), signUp(queue.New[Mail](nil, "mail")), "ann", worker.TryOptions{Options: worker.Options{Middleware: []worker.Middleware{logTenant}}})
 	if got.Action != worker.ActionAck || len(got.Changes) != 1 {
 		t.Errorf("got %+v, want an ack with one follow-up", got)
 	}

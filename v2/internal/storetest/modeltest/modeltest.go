@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -53,7 +54,7 @@ func readSteps(t testing.TB, s *holdfast.Store, queues []string) []history.Step 
 	t.Helper()
 	mix := history.Mix{Queues: queues}
 	for _, name := range queues {
-		page, err := s.List(t.Context(), name, queue.ListOptions{Limit: queue.MaxClaim})
+		page, err := s.List(t.Context(), name, queue.ListOptions{Limit: rules.MaxClaim})
 		storetest.Must(t, err)
 		for _, e := range page.Entries {
 			mix.IDs = append(mix.IDs, e.ID)

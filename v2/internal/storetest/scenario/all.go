@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -126,7 +127,7 @@ var storeScenarios = []Scenario{
 	}},
 	{Name: "purge", Setup: withFailed, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return s.Purge(ctx, "a", queue.PurgeOptions{})
+			return byname.Purge(ctx, s, "a", queue.PurgeOptions{})
 		},
 	}},
 	{Name: "set", Setup: storetest.WithThree, Steps: []Step{

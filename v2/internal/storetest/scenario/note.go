@@ -47,7 +47,7 @@ var noteScenarios = []Scenario{
 	{Name: "run-now", Setup: func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
 		storetest.MustEnqueue(t, s, "mail", queue.Message{ID: "a", Payload: []byte(`1`), Delay: time.Hour})
 	}, Steps: []Step{changeStep(queue.RunNowChange{Ref: queue.Ref{Queue: "mail", ID: "a"}})}},
-	{Name: "flow-enqueue", Index: storetest.AlwaysFlush, Steps: []Step{changeStep(queue.FlowChange{Flow: storetest.FlowTo("mail")})}},
+	{Name: "flow-enqueue", Index: storetest.AlwaysFlush, Steps: []Step{changeStep(storetest.FlowTo("mail"))}},
 	{Name: "flow-last-child", Index: storetest.AlwaysFlush, Setup: func(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 		storetest.WithFlow(t, d, s)
 		storetest.Must(t, s.Ack(t.Context(), storetest.MustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -102,7 +103,7 @@ var returnScenarios = []Scenario{
 	}},
 	{Name: "reprocess", Setup: withFailed, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return s.Reprocess(ctx, "a", queue.ReprocessOptions{})
+			return byname.Reprocess(ctx, s, "a", queue.ReprocessOptions{})
 		},
 	}},
 	{Name: "pause", Setup: storetest.WithThree, Steps: []Step{

@@ -14,6 +14,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -40,7 +41,7 @@ var fullDiskCalls = map[string]func(t *testing.T, f *storetest.FullStore) error{
 		return err
 	},
 	"purge": func(t *testing.T, f *storetest.FullStore) error {
-		return f.Purge(t.Context(), "bad", queue.PurgeOptions{})
+		return byname.Purge(t.Context(), f, "bad", queue.PurgeOptions{})
 	},
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/storetest"
 )
@@ -17,7 +18,7 @@ import (
 func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 	t.Parallel()
 	storetest.SkipUnderRace(t)
-	for _, label := range []string{strings.Repeat("w", queue.MaxNameBytes), strings.Repeat(`"`, queue.MaxNameBytes), ""} {
+	for _, label := range []string{strings.Repeat("w", rules.MaxNameBytes), strings.Repeat(`"`, rules.MaxNameBytes), ""} {
 		for _, most := range []int{20, 900} {
 			d, s := storetest.OnSmallDisk(t, 1000)
 			held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})

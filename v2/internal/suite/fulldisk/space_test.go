@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -126,7 +127,7 @@ func withSparseObject(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
 func sparseEntries(s *holdfast.Store) (string, error) {
 	ctx := context.Background()
 	processing, err1 := s.Show(ctx, "mail", "m000")
-	failed, err2 := s.ShowFailed(ctx, "m001", queue.FailedFilter{})
+	failed, err2 := s.LookupFailed(ctx, "m001", queue.FailedFilter{})
 	pending, err3 := s.Show(ctx, "mail", "m002")
 	text := storetest.JsonOf([]any{processing, failed, pending})
 	return regexp.MustCompile(`"Location":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3)
@@ -196,7 +197,7 @@ func TestRepackRaces(t *testing.T) {
 		"ack":  func(s *holdfast.Store, r queue.Receipt) error { return s.Ack(ctx, r) },
 		"fail": func(s *holdfast.Store, r queue.Receipt) error { return second(s.Fail(ctx, r, queue.FailOptions{})) },
 		"reprocess": func(s *holdfast.Store, _ queue.Receipt) error {
-			return s.Reprocess(ctx, "m001", queue.ReprocessOptions{})
+			return byname.Reprocess(ctx, s, "m001", queue.ReprocessOptions{})
 		},
 		"replace": func(s *holdfast.Store, r queue.Receipt) error { return s.ReplacePayload(ctx, r, []byte(`"new"`)) },
 		"collect": func(s *holdfast.Store, _ queue.Receipt) error {

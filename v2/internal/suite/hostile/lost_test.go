@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -77,12 +78,12 @@ func TestLostFiles(t *testing.T) {
 					if len(claimed.Damaged) != 1 || claimed.Damaged[0].ID != "a" || len(claimed.Deliveries) != 1 || claimed.Deliveries[0].Receipt.ID != "b" {
 						t.Fatalf("claimed %+v, want b, and a damaged", claimed)
 					}
-					failed, err := s.ShowFailed(t.Context(), "a", queue.FailedFilter{})
+					failed, err := s.LookupFailed(t.Context(), "a", queue.FailedFilter{})
 					if err != nil || !strings.Contains(failed.LastError, "damaged") {
 						t.Fatalf("failed message: %+v, %v", failed, err)
 					}
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))
-					mustDo(t, s.Reprocess(t.Context(), "a", queue.ReprocessOptions{}))
+					mustDo(t, byname.Reprocess(t.Context(), s, "a", queue.ReprocessOptions{}))
 					again := mustClaim(t, s, "mail", queue.ClaimOptions{})
 					if len(again) != 1 || !bytes.Equal(again[0].Payload, small("a").Payload) {
 						t.Fatalf("restored and reprocessed: %+v", again)

@@ -11,8 +11,8 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
-	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -52,7 +52,7 @@ is right now and was ahead when the store was created, use --accept-clock.`,
 			if cmd.Flags().Changed("queue") {
 				return setQueue(ctx, sess, name, args)
 			}
-			if len(args) > 0 && queue.CheckQueue(args[0]) == nil && !slices.Contains(queueSettings, args[0]) && args[0] != "on_dead_owner" {
+			if len(args) > 0 && rules.CheckQueue(args[0]) == nil && !slices.Contains(queueSettings, args[0]) && args[0] != "on_dead_owner" {
 				return clierr.With(clierr.Usagef("a setting is NAME=VALUE; name a queue with --queue"), clierr.Details{Run: sess.Repeat(args[1:], "queue", args[0])})
 			}
 			for _, arg := range args {

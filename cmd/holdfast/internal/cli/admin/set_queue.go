@@ -15,7 +15,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -24,7 +26,7 @@ func setQueue(ctx context.Context, sess *session.Session, name string, args []st
 	if _, err := editQueue(queue.QueueStatus{}, args); err != nil {
 		return err
 	}
-	if err := queue.CheckQueue(name); err != nil {
+	if err := rules.CheckQueue(name); err != nil {
 		return err
 	}
 	open := sess.WithChange
@@ -80,12 +82,12 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 		if !ok || err != nil {
 			return q, clierr.Usagef("invalid setting %q; examples are failed_namespace=NAME, retention=24h, concurrency=4 and rate=30/1s", arg)
 		}
-		if bad, ok := errors.AsType[*queue.FieldError](q.Settings.Check()); ok {
+		if bad, ok := errors.AsType[*queue.FieldError](validate.Settings(q.Settings)); ok {
 			bad.Field = name
 			return q, bad
 		}
 	}
-	return q, queue.CheckNamespace(q.FailedNamespace)
+	return q, rules.CheckNamespace(q.FailedNamespace)
 }
 
 // parseRate parses 0, or a rate such as 30/1s or 30/s.

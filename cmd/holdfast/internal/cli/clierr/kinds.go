@@ -100,7 +100,7 @@ var Kinds = []Kind{
 	{queue.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
 	{queue.ErrVersion, "version", ExitOperator, "holdfast version"},
 	{queue.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
-	{queue.ErrCopying, "copying", ExitOperator, "holdfast copy --help"},
+	{core.ErrCopying, "copying", ExitOperator, "holdfast copy --help"},
 	{queue.ErrReplaced, "replaced", ExitOperator, FallbackCommand},
 
 	{queue.ErrDenied, "denied", ExitOperator, ""},

@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -29,7 +30,7 @@ also available from "holdfast outcome".`,
   holdfast ack "$receipt" --result '{"pages":3}'`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "result"), queue.CheckResult([]byte(result))); err != nil {
+			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "result"), validate.Result([]byte(result))); err != nil {
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "acked", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {

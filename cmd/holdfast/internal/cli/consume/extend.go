@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -40,7 +41,7 @@ Exits with 7 if the message was cancelled. Stop working on it and release it.`,
 				lease = cmp.Or(sess.Env("HOLDFAST_LEASE"), lease)
 			}
 			d, err := flagval.ParseLease(lease)
-			if err := cmp.Or(err, flagval.NotEmpty(cmd.Flags(), "progress"), queue.CheckProgress([]byte(progress))); err != nil {
+			if err := cmp.Or(err, flagval.NotEmpty(cmd.Flags(), "progress"), validate.Progress([]byte(progress))); err != nil {
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "extended", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {

@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -37,7 +38,7 @@ choose another with --as.`,
 				if len(args) > 1 {
 					return clierr.Usagef("--as requires exactly one receipt")
 				}
-				if err := queue.CheckFailedName(as); err != nil {
+				if err := rules.CheckFailedName(as); err != nil {
 					return err
 				}
 			}

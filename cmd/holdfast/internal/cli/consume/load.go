@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -37,7 +38,7 @@ made with --lease none. The old receipt then stops working.`,
 			if payload && sess.JSON {
 				return clierr.Usagef("use --payload or --json, not both")
 			}
-			if err := queue.CheckQueue(args[0]); err != nil {
+			if err := rules.CheckQueue(args[0]); err != nil {
 				return err
 			}
 			ctx := cmd.Context()

@@ -11,6 +11,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -32,8 +34,8 @@ keys. Exits with 1 if there was no lease to end.`,
   holdfast reap --receipt "$receipt"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case o.Limit < 1 || o.Limit > queue.MaxClaim:
-				return clierr.Usagef("--limit %d: must be from 1 to %d", o.Limit, queue.MaxClaim)
+			case o.Limit < 1 || o.Limit > rules.MaxClaim:
+				return clierr.Usagef("--limit %d: must be from 1 to %d", o.Limit, rules.MaxClaim)
 			case o.MaxExpiries == 0:
 				return clierr.Usagef("--max-expiries 0: must be at least 1")
 			case len(receipts) > 0 && len(args) > 0:
@@ -46,7 +48,7 @@ keys. Exits with 1 if there was no lease to end.`,
 					return clierr.With(clierr.Usagef("%q is not a queue name; a receipt needs --receipt", q),
 						clierr.Details{Run: sess.Repeat(nil, "receipt", q)})
 				}
-				if err := queue.CheckQueue(q); err != nil {
+				if err := rules.CheckQueue(q); err != nil {
 					return err
 				}
 			}
@@ -55,8 +57,8 @@ keys. Exits with 1 if there was no lease to end.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&o.Limit, "limit", queue.DefaultReapLimit, "end at most `N` leases")
-	flags.Uint64Var(&o.MaxExpiries, "max-expiries", queue.DefaultMaxExpiries, "fail a message when its lease has expired `N` times")
+	flags.IntVar(&o.Limit, "limit", rules.DefaultReapLimit, "end at most `N` leases")
+	flags.Uint64Var(&o.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times")
 	flags.StringArrayVar(&receipts, "receipt", nil, "end the lease of this `RECEIPT` now; may be repeated")
 	return cmd
 }
@@ -129,5 +131,5 @@ func printReaped(sess *session.Session, r queue.Returned, receipt string) {
 		sess.PrintJSON(reapedLine{receipt, r.Queue, r.ID, result, string(r.Cause), r.Attempt, r.Expiries, r.FailedName})
 		return
 	}
-	sess.Printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, r.Cause.Description(), r.Attempt, display.Plural(int64(r.Expiries), "time"))
+	sess.Printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, diag.DescribeReap(r.Cause), r.Attempt, display.Plural(int64(r.Expiries), "time"))
 }

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -34,7 +35,7 @@ func (l *leaseFinder) find(ctx context.Context, given string) (queue.Receipt, er
 	}
 	hint := clierr.Details{}
 	parts := strings.Split(given, ":") // store ID, queue, ...
-	if len(parts) > 1 && len(parts[0]) >= display.MinAbbreviation && strings.HasSuffix(l.s.ID(), parts[0]) && queue.CheckQueue(parts[1]) == nil {
+	if len(parts) > 1 && len(parts[0]) >= display.MinAbbreviation && strings.HasSuffix(l.s.ID(), parts[0]) && rules.CheckQueue(parts[1]) == nil {
 		hint = clierr.Details{Queue: parts[1]}
 	}
 	if !identifiesClaim(given) {

@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/backoff"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -57,7 +58,7 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 		},
 	}
 	cmd.Flags().StringVar(&delay, "delay", "", "wait this `DURATION` before the next attempt (default: backoff)")
-	cmd.Flags().Uint64Var(&o.MaxFailures, "max-failures", queue.DefaultMaxFailures,
+	cmd.Flags().Uint64Var(&o.MaxFailures, "max-failures", rules.DefaultMaxFailures,
 		"fail a message after `N` failed attempts")
 	errorFlag(cmd, &o.Cause)
 	return cmd

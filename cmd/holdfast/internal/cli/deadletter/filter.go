@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 )
@@ -39,10 +40,10 @@ func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out triage.Fil
 		out.Queue = queues[0]
 	}
 	if len(queues) > 0 || out.Queue != "" {
-		err = queue.CheckQueue(out.Queue)
+		err = rules.CheckQueue(out.Queue)
 	}
 	if cmd.Flags().Changed("namespace") {
 		out.Namespace = &f.namespace
 	}
-	return out, cmp.Or(err, queue.CheckNamespace(f.namespace))
+	return out, cmp.Or(err, rules.CheckNamespace(f.namespace))
 }

@@ -10,6 +10,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -18,7 +19,7 @@ import (
 // queues.
 func (f *filterFlags) splitQueue(ctx context.Context, sess *session.Session, s session.Store, args []string) ([]string, error) {
 	first := args[0]
-	if len(args) == 1 || f.queue != "" || queue.CheckQueue(first) != nil {
+	if len(args) == 1 || f.queue != "" || rules.CheckQueue(first) != nil {
 		return args, nil
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{})
@@ -26,7 +27,7 @@ func (f *filterFlags) splitQueue(ctx context.Context, sess *session.Session, s s
 		return nil, err
 	}
 	_, isQueue := st.Queues[first]
-	_, err = s.ShowFailed(ctx, first, queue.FailedFilter{Namespace: f.namespace})
+	_, err = s.LookupFailed(ctx, first, queue.FailedFilter{Namespace: f.namespace})
 	switch {
 	case err == nil && isQueue:
 		return nil, clierr.Usagef("%s is both a queue and a failed message; name the queue with --queue", first)
@@ -47,7 +48,7 @@ func (f *filterFlags) splitQueue(ctx context.Context, sess *session.Session, s s
 // is a failed name. With one it may also be an ID, in any namespace.
 func (f *filterFlags) lookUp(ctx context.Context, sess *session.Session, s session.Store, how inspect.MatchMode, given string) (e queue.Entry, err error) {
 	show := func(namespace, name string) (err error) {
-		e, err = s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: namespace})
+		e, err = s.LookupFailed(ctx, name, queue.FailedFilter{Namespace: namespace})
 		return err
 	}
 	if f.queue == "" {

@@ -17,7 +17,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/outcome"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -90,7 +92,7 @@ func (f *enqueueFlags) check(flags *pflag.FlagSet, args []string) error {
 	if f.envelope || f.flow {
 		m.UniqueFor = 0 // the input has the unique key
 	}
-	return cmp.Or(queue.CheckQueue(args[0]), m.Check())
+	return cmp.Or(rules.CheckQueue(args[0]), validate.Message(m))
 }
 
 // enqueueOne enqueues a message or a flow.
@@ -134,7 +136,7 @@ func commit(ctx context.Context, s session.Store, root queue.Flow, f enqueueFlag
 		if err != nil {
 			return nil, err
 		}
-		m.Retention = max(cmp.Or(m.Retention, st.Queues[root.Queue].Settings.Retention, waitRetention), queue.WaitRetention)
+		m.Retention = max(cmp.Or(m.Retention, st.Queues[root.Queue].Settings.Retention, waitRetention), rules.WaitRetention)
 	}
 	if f.flow {
 		done, err = s.EnqueueFlow(ctx, root)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -20,7 +21,7 @@ func ParseLease(s string) (time.Duration, error) {
 	if err != nil {
 		return 0, clierr.Usagef("--lease %q: must be none or a duration such as 90s, 5m or 7d", s)
 	}
-	if d < time.Millisecond || d > queue.MaxLease {
+	if d < time.Millisecond || d > rules.MaxLease {
 		return 0, clierr.Usagef("--lease %s: must be from 1ms to %s, or none", s, maxHours)
 	}
 	return d, nil
@@ -32,7 +33,7 @@ func ParseDelay(s string) (time.Duration, error) {
 	if err != nil {
 		return 0, clierr.Usagef("--delay %q: must be a duration such as 90s, 5m or 7d", s)
 	}
-	if d < 0 || d > queue.MaxLease {
+	if d < 0 || d > rules.MaxLease {
 		return 0, clierr.Usagef("--delay %s: must be from 0s to %s", s, maxHours)
 	}
 	return d, nil
@@ -61,4 +62,4 @@ func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context
 	return context.WithTimeoutCause(ctx, d, clierr.ErrTimedOut)
 }
 
-var maxHours = fmt.Sprintf("%dh", int64(queue.MaxLease/time.Hour))
+var maxHours = fmt.Sprintf("%dh", int64(rules.MaxLease/time.Hour))

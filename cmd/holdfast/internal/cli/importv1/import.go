@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
@@ -108,7 +109,7 @@ func checkImport(sess *session.Session, c *options, given func(string) bool) err
 		return clierr.Usagef("--remove-source requires --yes when there is no terminal to prompt on")
 	}
 	if c.queue != "" {
-		if err := queue.CheckQueue(c.queue); err != nil {
+		if err := rules.CheckQueue(c.queue); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -60,7 +61,7 @@ pass to commands such as ack and release.`,
 				return clierr.With(clierr.Usagef("ls needs a queue name"), clierr.Details{Run: sess.Suggest("holdfast status {store}")})
 			}
 			for _, q := range args {
-				if err := queue.CheckQueue(q); err != nil {
+				if err := rules.CheckQueue(q); err != nil {
 					return err
 				}
 			}

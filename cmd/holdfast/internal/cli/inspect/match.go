@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -72,7 +73,7 @@ const (
 func WithID(ctx context.Context, sess *session.Session, s session.Store, how MatchMode, q, id string, do func(id string) error) error {
 	err := ExplainMissing(ctx, sess, s, queue.Ref{Queue: q, ID: id}, do(id))
 	missing := errors.Is(err, queue.ErrNotFound) || errors.Is(err, queue.ErrInvalidName)
-	if explained := clierr.DetailsOf(err).Run != ""; !missing || explained || queue.CheckQueue(q) != nil || !how.allows(id) {
+	if explained := clierr.DetailsOf(err).Run != ""; !missing || explained || rules.CheckQueue(q) != nil || !how.allows(id) {
 		return clierr.With(err, clierr.Details{Queue: q, ID: id})
 	}
 	m := Matcher{Given: id}

@@ -7,7 +7,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/rules"
 )
 
 // PeekCommand returns the peek command.
@@ -24,7 +24,7 @@ rate and concurrency limits are ignored. Exits with 1 if none is ready.`,
 			if n < 1 {
 				return clierr.Usagef("-n %d: must be at least 1", n)
 			}
-			if err := queue.CheckQueue(args[0]); err != nil {
+			if err := rules.CheckQueue(args[0]); err != nil {
 				return err
 			}
 			ctx := cmd.Context()

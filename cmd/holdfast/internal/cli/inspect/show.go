@@ -14,6 +14,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -38,7 +39,7 @@ shown.`,
 			if payload && sess.JSON {
 				return clierr.Usagef("use --payload or --json, not both")
 			}
-			if err := queue.CheckQueue(args[0]); err != nil {
+			if err := rules.CheckQueue(args[0]); err != nil {
 				return err
 			}
 			ctx := cmd.Context()
@@ -79,7 +80,7 @@ func entriesOf(ctx context.Context, s session.Store, q, id, generation string) (
 		if out.FailedName == "" || skip(out.Ref.Generation) {
 			continue
 		}
-		e, err := s.ShowFailed(ctx, out.FailedName, queue.FailedFilter{Namespace: out.Namespace})
+		e, err := s.LookupFailed(ctx, out.FailedName, queue.FailedFilter{Namespace: out.Namespace})
 		if err != nil {
 			return nil, err
 		}

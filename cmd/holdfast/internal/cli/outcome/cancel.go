@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -71,7 +72,7 @@ func eachMessage(sess *session.Session, verb string, change func(context.Context
 		if generation != "" && len(args) > 2 {
 			return clierr.Usagef("--generation requires exactly one ID")
 		}
-		if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "generation"), queue.CheckQueue(name)); err != nil {
+		if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "generation"), rules.CheckQueue(name)); err != nil {
 			return err
 		}
 		return sess.WithChange(cmd.Context(), func(s session.Store) error {

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -41,7 +42,7 @@ The list is available until the parent is completed, cancelled or purged.`,
 			} else {
 				return clierr.Usagef("give the parent's queue and ID")
 			}
-			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "generation"), ref.Check()); err != nil {
+			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "generation"), validate.Ref(ref)); err != nil {
 				return err
 			}
 			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {

@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -55,7 +56,7 @@ example because a stalled writer holds a file store's lock.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Queue, q.ID = args[0], args[1]
-			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "generation"), q.Check()); err != nil {
+			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "generation"), validate.Ref(q.Ref)); err != nil {
 				return err
 			}
 			return q.Report(cmd.Context(), sess)
@@ -108,7 +109,7 @@ func confirm(ctx context.Context, sess *session.Session, s session.Store, seen q
 // Wait is like Report, but first waits for the message to end. within may be
 // flagval.NoTimeout.
 func (q *Query) Wait(ctx context.Context, sess *session.Session, within time.Duration) error {
-	if err := q.Check(); err != nil {
+	if err := validate.Ref(q.Ref); err != nil {
 		return err
 	}
 	if within == 0 {

@@ -10,6 +10,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -26,7 +27,7 @@ settings are kept. On a terminal, clear asks for confirmation.`,
   holdfast clear mail --processing --yes`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := queue.CheckQueue(args[0]); err != nil {
+			if err := rules.CheckQueue(args[0]); err != nil {
 				return err
 			}
 			which := "pending"
@@ -78,7 +79,7 @@ does not exist is not an error.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, name := cmd.Context(), args[0]
-			if err := queue.CheckQueue(name); err != nil {
+			if err := rules.CheckQueue(name); err != nil {
 				return err
 			}
 			if !yes && sess.IsTerminal(sess.In) && !sess.Confirm(fmt.Sprintf("delete %s and all its messages, including failed ones?", name)) {

@@ -8,6 +8,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -25,7 +26,7 @@ how far it has read its source. Exits with 1 if the queue has no cursor.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, ctx := args[0], cmd.Context()
-			if err := queue.CheckQueue(name); err != nil {
+			if err := rules.CheckQueue(name); err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("set") {
@@ -40,7 +41,7 @@ how far it has read its source. Exits with 1 if the queue has no cursor.`,
 					return err
 				}), clierr.Details{Queue: name})
 			}
-			if err := queue.CheckCursor(text); err != nil {
+			if err := rules.CheckCursor(text); err != nil {
 				return err
 			}
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {

@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -43,7 +44,7 @@ func eachQueue(sess *session.Session, cmd *cobra.Command, queues []string, resul
 		sess.WarnMisspelled(ctx, s, queues...)
 		ops := make([]session.Operand, len(queues))
 		for i, q := range queues {
-			ops[i] = session.Operand{Key: q, Err: queue.CheckQueue(q), Do: func(ctx context.Context) (func(), error) {
+			ops[i] = session.Operand{Key: q, Err: rules.CheckQueue(q), Do: func(ctx context.Context) (func(), error) {
 				isNew := fresh(ctx, s, q)
 				_, err := uncertain.Resolve(ctx, s, change(s, ctx, q))
 				return func() { printSwitched(sess, q, result, isNew) }, clierr.With(err, clierr.Details{Queue: q})

@@ -19,7 +19,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
 	"example.com/holdfast/cmd/holdfast/internal/listen"
 	"example.com/holdfast/internal/autocollect"
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/web"
 )
 
@@ -66,8 +66,8 @@ socket. Use an SSH tunnel to reach it from another machine.`,
 				return clierr.Usagef("--unix is empty: name the socket")
 			case f.connections < 2 || f.connections > maxConnections:
 				return clierr.Usagef("--max-connections %d: must be 2 to %d", f.connections, maxConnections)
-			case f.collectEvery < 0 || f.collectEvery > queue.MaxLease:
-				return clierr.Usagef("--collect-every %s: must be from 0 to %s", f.collectEvery, queue.MaxLease)
+			case f.collectEvery < 0 || f.collectEvery > rules.MaxLease:
+				return clierr.Usagef("--collect-every %s: must be from 0 to %s", f.collectEvery, rules.MaxLease)
 			case f.metricsOpen && f.unix != "":
 				return clierr.Usagef("use --metrics-open or --unix, not both")
 			}
@@ -124,8 +124,8 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 		sess.Printf("to see the access token, run: %s\n", sess.Suggest("cat %s", f.tokenFile))
 	}
 	sess.Flush() // cli.Run reports write errors
-	if collector, ok := s.(queue.Collector); ok && f.collectEvery > 0 {
-		stop := autocollect.Start(ctx, collector, autocollect.Options{Every: f.collectEvery, Report: func(freed int64, err error) {
+	if f.collectEvery > 0 {
+		stop := autocollect.Start(ctx, s, autocollect.Options{Every: f.collectEvery, Report: func(freed int64, err error) {
 			if err != nil {
 				sess.Note("collect", "could not free disk space: %v", err)
 			} else {

@@ -7,14 +7,12 @@ import (
 	"io"
 	"os"
 
-	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
 // A FileStore is a Store with the maintenance methods of the file engine.
 type FileStore interface {
 	Store
-	queue.Collector
 	Holder(ctx context.Context) (*os.File, error)
 	Recover(ctx context.Context) (holdfast.Recovery, error)
 	Collect(ctx context.Context, o holdfast.CollectOptions) (holdfast.CollectReport, error)

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -65,12 +66,12 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 func (sess *Session) Outage(err error) queue.Finding {
 	k, f := clierr.KindOf(err), clierr.DetailsOf(err)
 	text, run := sess.explain(err, k, f)
-	finding := queue.Finding{Code: queue.FindingUnavailable, Severity: queue.Outage}
+	finding := queue.Finding{Code: diag.FindingUnavailable, Severity: queue.Outage}
 	advice := sess.advice(err, k, f)
 	finding.Detail = strings.TrimSuffix(text, "; "+advice)
 	finding.Remedy = cmp.Or(advice, "correct what the error names")
 	if k.Err == queue.ErrFull {
-		finding.Code, finding.Remedy = queue.FindingLowSpace, "free some space on the store's disk"
+		finding.Code, finding.Remedy = diag.FindingLowSpace, "free some space on the store's disk"
 	} else if run != "" {
 		finding.Remedy = "run " + sess.redact(run)
 	}

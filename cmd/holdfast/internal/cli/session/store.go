@@ -15,7 +15,7 @@ import (
 )
 
 // A Store is an open store of any engine.
-type Store = storeurl.Store
+type Store = queue.Store
 
 // WithStore opens the store for writing and calls do. See also WithChange.
 func (sess *Session) WithStore(ctx context.Context, do func(s Store) error) error {

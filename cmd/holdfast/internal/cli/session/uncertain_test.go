@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -73,14 +74,14 @@ func (f *uncertainStore) Fail(_ context.Context, r queue.Receipt, o queue.FailOp
 }
 
 func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
-	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: queue.ByWorkerDeath, Expiries: 2}}
+	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: diag.ByWorkerDeath, Expiries: 2}}
 	if o.Receipt != nil {
-		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: queue.ByOperator, Expiries: 10, FailedName: "m"}}
+		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: diag.ByOperator, Expiries: 10, FailedName: "m"}}
 	}
 	return nil, f.err(queue.UncertainError{Returned: back})
 }
 
-func (f *uncertainStore) ShowFailed(_ context.Context, name string, o queue.FailedFilter) (queue.Entry, error) {
+func (f *uncertainStore) LookupFailed(_ context.Context, name string, o queue.FailedFilter) (queue.Entry, error) {
 	return queue.Entry{FailedName: name, Queue: "chat", ID: "m", Namespace: o.Namespace}, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -37,7 +38,7 @@ only now and then, raise --max-wait.`,
   holdfast health mail --max-wait 1h --strict`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, q := range args {
-				if err := queue.CheckQueue(q); err != nil {
+				if err := rules.CheckQueue(q); err != nil {
 					return err
 				}
 			}
@@ -62,13 +63,13 @@ only now and then, raise --max-wait.`,
 
 // MaxWaitFlag adds --max-wait.
 func MaxWaitFlag(flags *pflag.FlagSet, d *time.Duration) {
-	flags.DurationVar(d, "max-wait", queue.DefaultMaxWait, "report due work that has waited this long for a worker")
+	flags.DurationVar(d, "max-wait", rules.DefaultMaxWait, "report due work that has waited this long for a worker")
 }
 
 // CheckMaxWait validates the value of --max-wait.
 func CheckMaxWait(d time.Duration) error {
-	if d < time.Millisecond || d > queue.MaxLease {
-		return clierr.Usagef("--max-wait %s: must be from 1ms to %dh", d, queue.MaxLease/time.Hour)
+	if d < time.Millisecond || d > rules.MaxLease {
+		return clierr.Usagef("--max-wait %s: must be from 1ms to %dh", d, rules.MaxLease/time.Hour)
 	}
 	return nil
 }

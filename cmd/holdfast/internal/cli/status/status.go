@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -38,7 +39,7 @@ and leaving each queue per second.`,
   holdfast status mail --watch`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, q := range args {
-				if err := queue.CheckQueue(q); err != nil {
+				if err := rules.CheckQueue(q); err != nil {
 					return err
 				}
 			}

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/outcome"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -57,7 +58,7 @@ unknown. A --timeout always exits with 1.`,
 				one.Queue = args[0]
 				return one.Wait(cmd.Context(), sess, within)
 			}
-			if err := o.Check(); err != nil {
+			if err := validate.WaitOptions(o); err != nil {
 				return err
 			}
 			return wait(cmd.Context(), sess, o, within)

@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
@@ -80,23 +81,23 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 		return d.requeue(ctx, s)
 	}
 	// The name may have been reused since it was displayed.
-	now, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})
+	now, err := s.LookupFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})
 	switch {
 	case err != nil:
 		return "", err
 	case now.Generation != e.Generation || !now.FailedAt.Equal(e.FailedAt):
 		return "", fmt.Errorf("failed message %s changed after it was displayed; select it again", e.FailedName)
 	case d.verb == "purge":
-		_, err := uncertain.Resolve(ctx, s, s.Purge(ctx, e.FailedName, queue.PurgeOptions{Namespace: e.Namespace}))
+		_, err := uncertain.Resolve(ctx, s, s.Purge(ctx, e.Ref()))
 		return "purged " + e.FailedName, err
 	}
-	_, err = uncertain.Resolve(ctx, s, s.Reprocess(ctx, e.FailedName, queue.ReprocessOptions{Namespace: e.Namespace}))
+	_, err = uncertain.Resolve(ctx, s, s.Reprocess(ctx, e.Ref()))
 	return fmt.Sprintf("reprocessed %s: %s %s is pending", e.FailedName, e.Queue, e.ID), err
 }
 
 // requeue reaps one claim regardless of its deadline.
 func (d action) requeue(ctx context.Context, s session.Store) (string, error) {
-	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: queue.DefaultMaxExpiries})
+	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: rules.DefaultMaxExpiries})
 	u, err := uncertain.Resolve(ctx, s, err)
 	if u != nil {
 		reaped = u.Returned

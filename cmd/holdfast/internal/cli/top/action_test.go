@@ -144,7 +144,7 @@ func (*refusingStore) ListFailed(_ context.Context, f queue.FailedFilter, _ queu
 	return queue.Page{Entries: sampleSnapshot().Failed}, nil
 }
 
-func (*refusingStore) ShowFailed(_ context.Context, name string, _ queue.FailedFilter) (queue.Entry, error) {
+func (*refusingStore) LookupFailed(_ context.Context, name string, _ queue.FailedFilter) (queue.Entry, error) {
 	for _, e := range sampleSnapshot().Failed {
 		if e.FailedName == name {
 			return e, nil
@@ -155,10 +155,10 @@ func (*refusingStore) ShowFailed(_ context.Context, name string, _ queue.FailedF
 
 func (r *refusingStore) Pause(context.Context, string) error  { return r.err }
 func (r *refusingStore) Resume(context.Context, string) error { return r.err }
-func (r *refusingStore) Purge(context.Context, string, queue.PurgeOptions) error {
+func (r *refusingStore) Purge(context.Context, queue.Ref) error {
 	return r.err
 }
-func (r *refusingStore) Reprocess(context.Context, string, queue.ReprocessOptions) error {
+func (r *refusingStore) Reprocess(context.Context, queue.Ref) error {
 	return r.err
 }
 func (r *refusingStore) Reap(context.Context, queue.ReapOptions) ([]queue.Returned, error) {

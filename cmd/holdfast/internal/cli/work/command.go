@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -155,7 +156,7 @@ func commandError(prefix string, end supervise.Result) error {
 	}
 	if tail := strings.TrimSpace(strings.ToValidUTF8(end.StderrTail, "\uFFFD")); tail != "" {
 		text += ": "
-		excess := max(0, len(text)+len(tail)-queue.MaxErrorBytes)
+		excess := max(0, len(text)+len(tail)-rules.MaxErrorBytes)
 		text += strings.ToValidUTF8(tail[excess:], "")
 	}
 	return errors.New(text)

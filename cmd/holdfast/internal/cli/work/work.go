@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
 	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/worker"
@@ -108,7 +109,7 @@ environment, results and signals.`,
 			o.Lease = d
 			// The handler stops its own processes. The worker must keep each lease
 			// until they have ended, so its limits are turned off.
-			o.Drain, o.Grace = queue.MaxLease, queue.MaxLease
+			o.Drain, o.Grace = rules.MaxLease, rules.MaxLease
 			// Leases are renewed every third, so two thirds remain if we die.
 			w.limits.OrphanStop, w.limits.OrphanKill = d/3, d/5*3
 			return clierr.With(work(cmd.Context(), sess, w), clierr.Details{Queue: w.queue})
@@ -116,14 +117,14 @@ environment, results and signals.`,
 	}
 	flags := cmd.Flags()
 	flags.IntVarP(&o.Concurrency, "concurrency", "c", 1, "run up to `N` commands at once")
-	flags.StringVar(&lease, "lease", worker.DefaultLease.String(), "lease `DURATION`, renewed while the command runs")
+	flags.StringVar(&lease, "lease", queue.DefaultLease.String(), "lease `DURATION`, renewed while the command runs")
 	flags.DurationVar(&w.limits.Timeout, "timeout", 0, "stop a command after this long and count a failure")
-	flags.DurationVar(&w.limits.Grace, "grace", worker.DefaultGrace, "time between SIGTERM and SIGKILL")
-	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", queue.DefaultMaxFailures, "fail a message after `N` failed attempts")
-	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", queue.DefaultMaxExpiries, "fail a message when its lease has expired `N` times")
-	flags.DurationVar(&o.Retry.Base, "base-delay", worker.DefaultBase, "longest delay before the first retry; doubles each time")
-	flags.DurationVar(&o.Retry.Max, "max-delay", worker.DefaultMaxDelay, "longest delay before any retry")
-	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "time for running commands to finish at shutdown")
+	flags.DurationVar(&w.limits.Grace, "grace", rules.DefaultGrace, "time between SIGTERM and SIGKILL")
+	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", rules.DefaultMaxFailures, "fail a message after `N` failed attempts")
+	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times")
+	flags.DurationVar(&o.Retry.Base, "base-delay", rules.DefaultBase, "longest delay before the first retry; doubles each time")
+	flags.DurationVar(&o.Retry.Max, "max-delay", rules.DefaultMaxDelay, "longest delay before any retry")
+	flags.DurationVar(&w.drain, "drain", rules.DefaultDrain, "time for running commands to finish at shutdown")
 	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
 	flags.StringVar(&w.result, "result", "", "save the command's stdout as the result, in `FORMAT` json or text")
 	flags.StringArrayVar(&w.kinds, "kind", nil, "handle only this `KIND` and leave others to other workers; repeatable")

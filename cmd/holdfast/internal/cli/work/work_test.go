@@ -23,6 +23,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -99,7 +100,7 @@ func TestWorkKeepsTheEndOfStderr(t *testing.T) {
 		t.Fatalf("exit %d", got.Code)
 	}
 	e := clitest.Decode[display.EntryLine](t, s.Must("failed", "ls", "--json"))
-	if len(e.LastError) > queue.MaxErrorBytes || len(e.LastError) < queue.MaxErrorBytes-4 || !utf8.ValidString(e.LastError) ||
+	if len(e.LastError) > rules.MaxErrorBytes || len(e.LastError) < rules.MaxErrorBytes-4 || !utf8.ValidString(e.LastError) ||
 		!strings.HasPrefix(e.LastError, "exit status 65: ") || !strings.HasSuffix(e.LastError, "é 1999") {
 		t.Errorf("%d bytes: %q", len(e.LastError), e.LastError)
 	}

@@ -153,7 +153,7 @@ func reprocessOne(s *State, r *rand.Rand) step {
 	id := s.failed[r.IntN(len(s.failed))].id
 	return step{"reprocess " + id, func(after *State) { after.reprocess(id) },
 		func(ctx context.Context, q queue.Store, _ *State) error {
-			return q.Reprocess(ctx, id, queue.ReprocessOptions{})
+			return q.Reprocess(ctx, queue.Ref{Queue: Queue, ID: id})
 		}}
 }
 
@@ -163,7 +163,7 @@ func purgeOne(s *State, r *rand.Rand) step {
 		after.purge(id)
 		after.counters.Purged++
 	}, func(ctx context.Context, q queue.Store, _ *State) error {
-		return q.Purge(ctx, id, queue.PurgeOptions{})
+		return q.Purge(ctx, queue.Ref{Queue: Queue, ID: id})
 	}}
 }
 

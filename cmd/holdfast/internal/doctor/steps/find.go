@@ -41,7 +41,7 @@ func Read(ctx context.Context, q queue.Store) (Snapshot, error) {
 		return seen, err
 	}
 	for _, e := range failed {
-		shown, err := q.ShowFailed(ctx, e.FailedName, queue.FailedFilter{})
+		shown, err := q.LookupFailed(ctx, e.FailedName, queue.FailedFilter{})
 		if err != nil {
 			return seen, err
 		}

@@ -1,4 +1,4 @@
-package queue
+package rules
 
 import (
 	"errors"
@@ -132,10 +132,6 @@ func FuzzNames(f *testing.F) {
 			plainName(t, s)
 			if CheckFailedName(s) != nil {
 				t.Errorf("ID %q cannot be its own failed name", s)
-			}
-			r := Receipt{Store: "s", Queue: "q", ID: s, Generation: "g", Attempt: 1}
-			if parsed, err := ParseReceipt(r.String()); err != nil || parsed != r {
-				t.Errorf("ID %q does not survive a receipt: %v", s, err)
 			}
 		}
 		if CheckFailedName(s) == nil {

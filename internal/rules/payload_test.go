@@ -1,4 +1,4 @@
-package queue
+package rules
 
 import (
 	"bytes"

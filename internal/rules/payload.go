@@ -1,4 +1,4 @@
-package queue
+package rules
 
 import (
 	"fmt"
@@ -22,4 +22,19 @@ func CheckPayload(p []byte, maxBytes, maxDepth int) error {
 		return fmt.Errorf("%v: %w", err, ErrInvalidPayload)
 	}
 	return nil
+}
+
+// CheckValue validates a result or a progress value, which may be empty. The
+// reason continues a sentence that starts with the name of the field.
+func CheckValue(value []byte, maxBytes int) (reason string, err error) {
+	if len(value) > maxBytes {
+		return fmt.Sprintf("has %d bytes, the limit is %d", len(value), maxBytes), ErrTooLarge
+	}
+	if len(value) == 0 {
+		return "", nil
+	}
+	if err := jsoncheck.Check(value, DefaultMaxPayloadDepth); err != nil {
+		return "must be valid JSON: " + err.Error(), ErrInvalidPayload
+	}
+	return "", nil
 }

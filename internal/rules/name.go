@@ -1,4 +1,4 @@
-package queue
+package rules
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ var reserved = []string{"enqueue", "dequeue", "peek", "size", "status", "message
 // CheckID returns ErrInvalidName unless id is a valid message ID. An ID matches
 // [A-Za-z0-9._-]+ and has at most [MaxNameBytes] bytes. It must not begin or
 // end with a dot, or be a Windows device name.
-func CheckID(id string) error { return checkComponent("ID", id) }
+func CheckID(id string) error { return CheckComponent("ID", id) }
 
 // CheckQueue returns ErrInvalidName unless name is one or more valid IDs joined
 // by slashes. Ignoring case, the last must not be enqueue, dequeue, peek, size,
@@ -37,7 +37,7 @@ func CheckQueue(name string) error {
 		if part == "" && name != "" {
 			return fmt.Errorf("queue name %q must not have a leading, trailing or double slash: %w", name, ErrInvalidName)
 		}
-		if err := checkComponent(what, part); err != nil {
+		if err := CheckComponent(what, part); err != nil {
 			return err
 		}
 		last = part
@@ -54,11 +54,11 @@ func CheckQueue(name string) error {
 // Engines use the second form when the first is taken.
 func CheckFailedName(name string) error {
 	id, generation, generated := strings.Cut(name, "~")
-	if err := checkComponent("failed name", id); err != nil {
+	if err := CheckComponent("failed name", id); err != nil {
 		return err
 	}
 	if generated {
-		return checkComponent("failed name", generation)
+		return CheckComponent("failed name", generation)
 	}
 	return nil
 }
@@ -82,7 +82,8 @@ func CheckText(what, s string) error {
 	return nil
 }
 
-func checkComponent(what, s string) error {
+// CheckComponent is like CheckID for a name that the error calls what.
+func CheckComponent(what, s string) error {
 	switch {
 	case s == "":
 		return fmt.Errorf("%s must not be empty: %w", what, ErrInvalidName)
@@ -94,7 +95,7 @@ func checkComponent(what, s string) error {
 		return fmt.Errorf("%s %q must not end with a dot: %w", what, s, ErrInvalidName)
 	}
 	for i := range len(s) {
-		if !nameByte(s[i]) {
+		if !NameByte(s[i]) {
 			return fmt.Errorf("%s %q may contain only ASCII letters, digits, dots, underscores and hyphens: %w", what, s, ErrInvalidName)
 		}
 	}
@@ -104,7 +105,8 @@ func checkComponent(what, s string) error {
 	return nil
 }
 
-func nameByte(c byte) bool {
+// NameByte reports whether an ID may contain c.
+func NameByte(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '.' || c == '_' || c == '-'
 }
 

@@ -1,0 +1,86 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"example.com/holdfast/queue"
+)
+
+// The failed index is keyed by name. These methods first find the name of a
+// message from its queue and ID.
+
+// ShowFailed implements queue.Store.
+func (s *Client) ShowFailed(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
+	out, err := s.Outcome(ctx, ref)
+	if err != nil {
+		return queue.Entry{}, err
+	}
+	found := queue.Entry{Generation: out.Ref.Generation, FailedName: out.FailedName, Namespace: out.Namespace}
+	if found.FailedName == "" {
+		found, err = s.scanFailed(ctx, ref)
+		if err != nil {
+			return queue.Entry{}, err
+		}
+	}
+	e, err := s.LookupFailed(ctx, found.FailedName, queue.FailedFilter{Namespace: found.Namespace})
+	if errors.Is(err, queue.ErrNotFailed) || err == nil && e.Generation != found.Generation {
+		return queue.Entry{}, refNotFailed(ref) // it was reprocessed or purged meanwhile
+	}
+	return e, err
+}
+
+// scanFailed returns the latest failure that matches ref, without its payload.
+func (s *Client) scanFailed(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
+	var latest queue.Entry
+	filter := queue.FailedFilter{Queue: ref.Queue, AllNamespaces: true}
+	o := queue.ListOptions{Limit: 1000}
+	for {
+		page, err := s.ListFailed(ctx, filter, o)
+		if err != nil {
+			return queue.Entry{}, err
+		}
+		for _, e := range page.Entries {
+			matches := e.ID == ref.ID && (ref.Generation == "" || e.Generation == ref.Generation)
+			later := e.FailedAt.After(latest.FailedAt) || e.FailedAt.Equal(latest.FailedAt) && e.Seq > latest.Seq
+			if matches && later {
+				latest = e
+			}
+		}
+		if page.Next == "" {
+			break
+		}
+		o.After = page.Next
+	}
+	if latest.FailedName == "" {
+		return queue.Entry{}, refNotFailed(ref)
+	}
+	return latest, nil
+}
+
+func refNotFailed(ref queue.Ref) error {
+	return fmt.Errorf("%s/%s: %w", ref.Queue, ref.ID, queue.ErrNotFailed)
+}
+
+// Reprocess implements queue.Store.
+func (s *Client) Reprocess(ctx context.Context, ref queue.Ref) error {
+	e, err := s.ShowFailed(ctx, ref)
+	if err != nil {
+		return err
+	}
+	o := queue.ReprocessOptions{Namespace: e.Namespace, Only: e.Failure()}
+	_, err = s.change(ctx, queue.ReprocessChange{FailedName: e.FailedName, Options: o})
+	return err
+}
+
+// Purge implements queue.Store.
+func (s *Client) Purge(ctx context.Context, ref queue.Ref) error {
+	e, err := s.ShowFailed(ctx, ref)
+	if err != nil {
+		return err
+	}
+	o := queue.PurgeOptions{Namespace: e.Namespace, Only: e.Failure()}
+	_, err = s.change(ctx, queue.PurgeChange{FailedName: e.FailedName, Options: o})
+	return err
+}
