@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/internal/filestore"
 	v2 "example.com/holdfast/v2"
 )
 
@@ -88,7 +89,7 @@ func abandonMarked(ctx context.Context, store *v2.Store, queue string, m *marker
 	if err != nil {
 		return err
 	}
-	imp, err := store.OpenImport(ctx, queue, token)
+	imp, err := filestore.Of(store).OpenImport(ctx, queue, token)
 	if err != nil {
 		return err
 	}
@@ -97,7 +98,7 @@ func abandonMarked(ctx context.Context, store *v2.Store, queue string, m *marker
 
 // abandonOpen abandons a queue's open import without using a marker.
 func abandonOpen(ctx context.Context, store *v2.Store, rep Report) (Report, error) {
-	all, err := store.Imports(ctx)
+	all, err := filestore.Of(store).Imports(ctx)
 	if err != nil {
 		return rep, err
 	}
@@ -106,7 +107,7 @@ func abandonOpen(ctx context.Context, store *v2.Store, rep Report) (Report, erro
 			continue
 		}
 		rep.Token = i.Token.String()
-		imp, err := store.OpenImport(ctx, i.Queue, i.Token)
+		imp, err := filestore.Of(store).OpenImport(ctx, i.Queue, i.Token)
 		if err != nil {
 			return rep, err
 		}

@@ -8,8 +8,8 @@ import (
 	"crypto/sha256"
 	"errors"
 
+	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
-	v2 "example.com/holdfast/v2"
 
 	"example.com/holdfast/queue"
 )
@@ -20,8 +20,8 @@ const (
 	batchBytes    = 4 << 20
 )
 
-func (r *migration) addAll(ctx context.Context, imp *v2.Import, m *marker) error {
-	var batch []v2.Imported
+func (r *migration) addAll(ctx context.Context, imp filestore.Import, m *marker) error {
+	var batch []filestore.Imported
 	var files []string
 	bytes, most := 0, cmp.Or(r.o.batch, batchMessages)
 	add := func() error {
@@ -64,13 +64,13 @@ func (r *migration) addAll(ctx context.Context, imp *v2.Import, m *marker) error
 	return add()
 }
 
-func importedOf(e entry, payload []byte) v2.Imported {
-	x := v2.Imported{ID: e.ID, Payload: payload}
+func importedOf(e entry, payload []byte) filestore.Imported {
+	x := filestore.Imported{ID: e.ID, Payload: payload}
 	switch e.file.State {
 	case v1.EntryClaimed:
-		x.State = v2.ImportedClaimed
+		x.State = filestore.ImportedClaimed
 	case v1.EntryFailed:
-		x.State = v2.ImportedFailed
+		x.State = filestore.ImportedFailed
 	}
 	// If the store cannot represent the time, it uses the time of the import.
 	if year := e.file.Modified.UTC().Year(); year >= 1970 && year <= 9999 {

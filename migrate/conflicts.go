@@ -5,8 +5,8 @@ package migrate
 import (
 	"context"
 
+	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
-	v2 "example.com/holdfast/v2"
 
 	"example.com/holdfast/queue"
 )
@@ -18,13 +18,13 @@ const pageSize = 1000
 // with the same IDs. The store would refuse these too, but only batch by batch,
 // after the import has started.
 func (r *migration) checkConflicts(ctx context.Context, m *marker) error {
-	all, err := r.store.Imports(ctx)
+	all, err := filestore.Of(r.store).Imports(ctx)
 	if err != nil {
 		return err
 	}
 	for _, i := range all {
 		if i.Queue == r.o.Queue && !i.Closed {
-			return &v2.ImportingError{Queue: i.Queue, Token: i.Token}
+			return &filestore.ImportingError{Queue: i.Queue, Token: i.Token}
 		}
 	}
 	taken := map[entryKey]bool{}

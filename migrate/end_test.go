@@ -65,7 +65,7 @@ func TestSourceChangesDuringImport(t *testing.T) {
 				if _, err := Import(ctx, st, o); !errors.Is(err, ErrSourceChanged) {
 					t.Errorf("again: %v", err)
 				}
-				if _, err := st.Enqueue(ctx, "mail", queue.Message{Payload: []byte("1")}); !errors.Is(err, v2.ErrImporting) {
+				if _, err := st.Enqueue(ctx, "mail", queue.Message{Payload: []byte("1")}); !errors.Is(err, queue.ErrImporting) {
 					t.Errorf("enqueue during the import: %v", err)
 				}
 				_, err = Abandon(ctx, st, o)
@@ -147,7 +147,7 @@ func TestOtherImports(t *testing.T) {
 		into := o
 		into.From, into.Failed = other.from, ""
 		before := other.tree()
-		if _, err := Import(ctx, st, into); !errors.Is(err, v2.ErrImporting) {
+		if _, err := Import(ctx, st, into); !errors.Is(err, queue.ErrImporting) {
 			t.Errorf("got %v", err)
 		}
 		if after := other.tree(); after != before {

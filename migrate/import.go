@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 
+	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 
@@ -18,7 +19,7 @@ import (
 //
 // After an error, an empty Report.Token means that no import was started.
 // Otherwise call Import again, or Abandon. Errors come from this package, from
-// v1 and from the store, for example queue.ErrFull and v2.ErrImporting.
+// v1 and from the store, for example queue.ErrFull and queue.ErrImporting.
 func Import(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 	rep := Report{Store: store.ID(), Queue: o.Queue, DryRun: o.DryRun}
 	if !o.SourceStopped && !o.DryRun {
@@ -68,7 +69,7 @@ func (r *migration) run(ctx context.Context) error {
 		return err
 	}
 	r.o.at("checked")
-	m.Token = v2.NewImportToken().String()
+	m.Token = filestore.NewImportToken().String()
 	if err := r.mark(m); err != nil {
 		return err
 	}
@@ -125,7 +126,7 @@ func (r *migration) transfer(ctx context.Context, m *marker) error {
 	if err != nil {
 		return err
 	}
-	imp, err := r.store.OpenImport(ctx, r.o.Queue, token)
+	imp, err := filestore.Of(r.store).OpenImport(ctx, r.o.Queue, token)
 	if err != nil {
 		return err
 	}
@@ -178,7 +179,7 @@ func (r *migration) compare(m *marker) error {
 
 // findImport looks a token up in the store.
 func findImport(ctx context.Context, store *v2.Store, token string) (closed, known bool, err error) {
-	all, err := store.Imports(ctx)
+	all, err := filestore.Of(store).Imports(ctx)
 	if err != nil {
 		return false, false, err
 	}

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 
@@ -117,7 +118,7 @@ func TestKilledAtEachStep(t *testing.T) {
 			break
 		}
 		st := s.open()
-		all, err := st.Imports(ctx)
+		all, err := filestore.Of(st).Imports(ctx)
 		must(t, err)
 		if step == "closed" || step == "noted" {
 			d, err := st.Load(ctx, "mail", "d", queue.LoadOptions{})

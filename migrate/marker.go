@@ -13,8 +13,8 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
-	v2 "example.com/holdfast/v2"
 )
 
 const (
@@ -157,7 +157,7 @@ func (e *entry) decode(m *marker, src *v1.Source) error {
 	return nil
 }
 
-func (m *marker) token() (v2.ImportToken, error) { return v2.ParseImportToken(m.Token) }
+func (m *marker) token() (filestore.ImportToken, error) { return filestore.ParseImportToken(m.Token) }
 
 // conflict returns a *MarkerError that describes m.
 func (m *marker) conflict(what error, store, dir, why string) error {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 
@@ -177,7 +178,7 @@ func diffMessages(got, want map[string]string) string {
 // verify fails the test if the store has a fault.
 func (s *fixture) verify() {
 	s.t.Helper()
-	r, err := v2.VerifyDir(context.Background(), s.store, nil, v2.VerifyOptions{})
+	r, err := filestore.VerifyDir(context.Background(), s.store, nil, filestore.VerifyOptions{})
 	if err != nil || !r.OK {
 		s.t.Errorf("verify: %+v, %v", r, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 )
@@ -78,7 +79,7 @@ func TestRestoredStore(t *testing.T) {
 			}
 			others := filepath.Join(s.fails, ".holdfast-import")
 			text, err := os.ReadFile(filepath.Join(away, ".holdfast-import"))
-			must(t, err, os.WriteFile(others, []byte(strings.ReplaceAll(string(text), m.Token, v2.NewImportToken().String())), 0o600))
+			must(t, err, os.WriteFile(others, []byte(strings.ReplaceAll(string(text), m.Token, filestore.NewImportToken().String())), 0o600))
 			if _, err := Import(ctx, older, missing); !errors.As(err, &m) || !m.NotInStore || m.FailedDir != "" {
 				t.Errorf("with another import's: %v, %+v", err, m)
 			}

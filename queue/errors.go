@@ -165,6 +165,28 @@ type FieldError struct {
 func (e *FieldError) Error() string { return e.Field + " " + e.Reason + ": " + e.Err.Error() }
 func (e *FieldError) Unwrap() error { return e.Err }
 
+// A CorruptError names a file of the file engine that violates the format.
+type CorruptError struct {
+	File   string // relative to the store
+	Offset int64  // -1: not at one place
+	Reason string
+	Err    error // ErrCorrupt or ErrVersion
+}
+
+func (e *CorruptError) Error() string {
+	if e.Offset < 0 {
+		return fmt.Sprintf("%s: %s", e.File, e.Reason)
+	}
+	return fmt.Sprintf("%s: at byte %d: %s", e.File, e.Offset, e.Reason)
+}
+
+func (e *CorruptError) Unwrap() error {
+	if e.Err == nil {
+		return ErrCorrupt
+	}
+	return e.Err
+}
+
 // A LostError explains why a receipt is no longer valid. It wraps [ErrStale] or
 // [ErrGone].
 type LostError struct {

@@ -207,7 +207,7 @@ type Store interface {
 	// Configure replaces all the settings of a queue, or only the listed ones.
 	// Concurrent calls that list different settings do not undo each other.
 	// Status reports the settings. Errors: *FieldError.
-	Configure(ctx context.Context, queue string, s Settings, only ...Setting) error
+	Configure(ctx context.Context, queue string, settings Settings, only ...Setting) error
 
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/notify"
@@ -89,13 +90,13 @@ func (s *Store) begin(v *view, commit disk.Token, now core.Instant, reader *disk
 		}),
 		Importing: func(name, text string) error {
 			t, _ := disk.ParseToken(text) // only for the message
-			return &ImportingError{Queue: name, Token: ImportToken(t)}
+			return &filestore.ImportingError{Queue: name, Token: filestore.ImportToken(t)}
 		},
 	}
 }
 
-// Settings returns the settings kept in the store.
-func (s *Store) Settings(ctx context.Context) (out Settings, err error) {
+// Settings implements filestore.Store.
+func (s admin) Settings(ctx context.Context) (out filestore.Settings, err error) {
 	err = s.read(ctx, func(v *view) error {
 		out = v.next.Settings
 		return nil
@@ -103,9 +104,8 @@ func (s *Store) Settings(ctx context.Context) (out Settings, err error) {
 	return out, err
 }
 
-// Set changes the settings for every process that uses the store. On nil the
-// change is durable.
-func (s *Store) Set(ctx context.Context, settings Settings) error {
+// Set implements filestore.Store.
+func (s admin) Set(ctx context.Context, settings filestore.Settings) error {
 	if err := settings.Check(); err != nil {
 		return err
 	}

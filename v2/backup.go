@@ -8,60 +8,54 @@ import (
 	"io"
 	"path/filepath"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/backup"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/verify"
 )
 
-// BackupOptions configures Backup and BackupTar. The zero value works.
-type BackupOptions struct {
-	// Progress, if set, receives the number of bytes copied so far. It is
-	// called without the transfer lock.
-	Progress func(done, total int64)
-}
-
-// BackupReport describes a finished backup. Its fields are Store, Revision,
-// Taken (a time), Messages (pending and processing), Failed, Files (including
-// the manifest) and Bytes.
-type BackupReport = backup.Report
-
 // Backup copies one revision of the store to dir, which must be empty or
-// missing; its parent must exist. Commits continue meanwhile, but Collect
-// deletes nothing. It works on a read-only handle. A backup cannot be opened as
+// missing; its parent must exist. Commits continue meanwhile, but nothing
+// is collected. It works on a read-only handle. A backup cannot be opened as
 // a store; use [Restore].
 //
 // On nil the backup is complete and durable. After an error, remove dir before
-// you try again. Errors include ErrNotEmpty, queue.ErrInvalid (dir is inside
+// you try again. Errors include queue.ErrNotEmpty, queue.ErrInvalid (dir is inside
 // the store), ErrStaleLock (call Recover first), queue.ErrDamaged (a payload is
-// damaged) and ErrCorrupt (the index is damaged). Verify lists all damage.
-func (s *Store) Backup(ctx context.Context, dir string, o BackupOptions) (BackupReport, error) {
+// damaged) and queue.ErrCorrupt (the index is damaged).
+func (s *Store) Backup(ctx context.Context, dir string) error {
+	_, err := admin{s}.Backup(ctx, dir, filestore.BackupOptions{})
+	return err
+}
+
+// Backup implements filestore.Store.
+func (s admin) Backup(ctx context.Context, dir string, o filestore.BackupOptions) (filestore.BackupReport, error) {
 	dir, err := filepath.Abs(dir)
 	if err == nil {
 		err = backup.CheckOutside(s.fs, s.dir, dir)
 	}
 	if err != nil {
-		return BackupReport{}, err
+		return filestore.BackupReport{}, err
 	}
 	snap, err := s.confirmedSnapshot(ctx)
 	if err != nil {
-		return BackupReport{}, err
+		return filestore.BackupReport{}, err
 	}
 	defer snap.Release()
 	to, err := backup.DirSink(s.fs, dir, s.opts.AllowUnsafeRoot)
 	if err != nil {
-		return BackupReport{}, err
+		return filestore.BackupReport{}, err
 	}
 	defer to.Close()
 	return backup.Write(ctx, to, snap, o.Progress)
 }
 
-// BackupTar is like Backup, but writes a tar stream. The caller is responsible
-// for making it durable.
-func (s *Store) BackupTar(ctx context.Context, w io.Writer, o BackupOptions) (BackupReport, error) {
+// BackupTar implements filestore.Store.
+func (s admin) BackupTar(ctx context.Context, w io.Writer, o filestore.BackupOptions) (filestore.BackupReport, error) {
 	snap, err := s.confirmedSnapshot(ctx)
 	if err != nil {
-		return BackupReport{}, err
+		return filestore.BackupReport{}, err
 	}
 	defer snap.Release()
 	return backup.Write(ctx, backup.TarSink(w, snap.Now.Wall), snap, o.Progress)
@@ -84,23 +78,6 @@ func (s *Store) confirmedSnapshot(ctx context.Context) (snap *disk.Snapshot, err
 	return snap, nil
 }
 
-// RestoreOptions configures the verification at the end of a restore. The
-// fields are those of [VerifyOptions].
-type RestoreOptions struct {
-	Progress func(done, total int64)
-	Workers  int
-}
-
-// Restored describes a restored store. CopyOf and CopyRevision identify the
-// original, and Returned counts the released leases. Store, Revision, Messages,
-// Failed, OpenImports, Objects and PayloadBytes are as in [Report].
-type Restored = backup.Restored
-
-// BackupError reports a missing, damaged or unexpected file in a backup. Its
-// fields are Entry (the path in the backup), Reason and Err (the cause, or
-// nil). It matches [ErrBackup] and Err.
-type BackupError = backup.Error
-
 // Restore creates a store in dir from the backup in the directory from. dir
 // must be empty or missing; its parent must exist. The new store differs from
 // the original in three ways:
@@ -115,36 +92,41 @@ type BackupError = backup.Error
 // On nil the store is verified and durable. After an error Restore removes what
 // it created, unless the final rename has happened. After a crash, Open, Create
 // and Restore may return ErrInterruptedRestore. In both cases empty dir and
-// restore again. A bad backup is a *BackupError, which also matches ErrVersion
-// if an incompatible version wrote it.
-func Restore(ctx context.Context, from, dir string, o *Options, r RestoreOptions) (Restored, error) {
+// restore again. A bad backup returns ErrBackup, and also queue.ErrVersion if an
+// incompatible version wrote it.
+func Restore(ctx context.Context, from, dir string, o *Options) error {
+	_, err := restore(ctx, from, dir, o, filestore.VerifyOptions{})
+	return err
+}
+
+func restore(ctx context.Context, from, dir string, o *Options, r filestore.VerifyOptions) (filestore.Restored, error) {
 	target, err := restoreTarget(dir, o, r)
 	if err != nil {
-		return Restored{}, err
+		return filestore.Restored{}, err
 	}
 	root, err := target.FS.OpenRoot(from)
 	if err != nil {
-		return Restored{}, fmt.Errorf("opening the backup: %w", err)
+		return filestore.Restored{}, fmt.Errorf("opening the backup: %w", err)
 	}
 	defer root.Close()
 	source, err := backup.DirSource(root)
 	if err != nil {
-		return Restored{}, err
+		return filestore.Restored{}, err
 	}
 	return backup.Restore(ctx, source, target)
 }
 
-// RestoreTar is like Restore, but reads a stream that BackupTar wrote. It
+// restoreTar is like Restore, but reads a stream that BackupTar wrote. It
 // refuses a stream with additional, missing or reordered entries.
-func RestoreTar(ctx context.Context, from io.Reader, dir string, o *Options, r RestoreOptions) (Restored, error) {
+func restoreTar(ctx context.Context, from io.Reader, dir string, o *Options, r filestore.VerifyOptions) (filestore.Restored, error) {
 	target, err := restoreTarget(dir, o, r)
 	if err != nil {
-		return Restored{}, err
+		return filestore.Restored{}, err
 	}
 	return backup.Restore(ctx, backup.TarSource(from), target)
 }
 
-func restoreTarget(dir string, o *Options, r RestoreOptions) (backup.Target, error) {
+func restoreTarget(dir string, o *Options, r filestore.VerifyOptions) (backup.Target, error) {
 	s, err := newStore(dir, o, false) // applies the defaults and opens nothing
 	if err != nil {
 		return backup.Target{}, err

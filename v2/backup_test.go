@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -61,8 +62,8 @@ func backupFixture(t *testing.T, o *holdfast.Options) (s *holdfast.Store, dir st
 	}
 	mustEnqueue(t, s, "mail", small("x"))
 	mustDo(t, s.Pause(ctx, "later"), second(s.Update(ctx, queue.CursorChange{Queue: "feed", Cursor: "offset 42"})))
-	storetest.MustImport(t, s, "old", storetest.NamedToken("open"), storetest.ImportedMessage("a", holdfast.ImportedPending), storetest.ImportedMessage("b", holdfast.ImportedFailed))
-	closed := storetest.MustImport(t, s, "older", storetest.NamedToken("closed"), storetest.ImportedMessage("a", holdfast.ImportedClaimed))
+	storetest.MustImport(t, s, "old", storetest.NamedToken("open"), storetest.ImportedMessage("a", filestore.ImportedPending), storetest.ImportedMessage("b", filestore.ImportedFailed))
+	closed := storetest.MustImport(t, s, "older", storetest.NamedToken("closed"), storetest.ImportedMessage("a", filestore.ImportedClaimed))
 	mustDo(t, closed.Close(ctx))
 	withNotes(t, s, "hooks")
 	return s, dir, out
@@ -113,28 +114,30 @@ func contents(t testing.TB, s *holdfast.Store) []string {
 // backupForm is a backup format: directory or tar.
 type backupForm struct {
 	name    string
-	backup  func(ctx context.Context, s *holdfast.Store, to string, o holdfast.BackupOptions) (holdfast.BackupReport, error)
-	restore func(ctx context.Context, from, dir string, o *holdfast.Options, r holdfast.RestoreOptions) (holdfast.Restored, error)
+	backup  func(ctx context.Context, s *holdfast.Store, to string, o filestore.BackupOptions) (filestore.BackupReport, error)
+	restore func(ctx context.Context, from, dir string, o *holdfast.Options, r filestore.VerifyOptions) (filestore.Restored, error)
 }
 
 var backupForms = []backupForm{
-	{"directory", func(ctx context.Context, s *holdfast.Store, to string, o holdfast.BackupOptions) (holdfast.BackupReport, error) {
-		return s.Backup(ctx, to, o)
-	}, holdfast.Restore},
-	{"tar", func(ctx context.Context, s *holdfast.Store, to string, o holdfast.BackupOptions) (holdfast.BackupReport, error) {
+	{"directory", func(ctx context.Context, s *holdfast.Store, to string, o filestore.BackupOptions) (filestore.BackupReport, error) {
+		return filestore.Of(s).Backup(ctx, to, o)
+	}, func(ctx context.Context, from, dir string, o *holdfast.Options, r filestore.VerifyOptions) (filestore.Restored, error) {
+		return filestore.Restore(ctx, from, dir, o, r)
+	}},
+	{"tar", func(ctx context.Context, s *holdfast.Store, to string, o filestore.BackupOptions) (filestore.BackupReport, error) {
 		var b bytes.Buffer
-		r, err := s.BackupTar(ctx, &b, o)
+		r, err := filestore.Of(s).BackupTar(ctx, &b, o)
 		if err == nil {
 			err = os.WriteFile(to, b.Bytes(), 0o600)
 		}
 		return r, err
-	}, func(ctx context.Context, from, dir string, o *holdfast.Options, r holdfast.RestoreOptions) (holdfast.Restored, error) {
+	}, func(ctx context.Context, from, dir string, o *holdfast.Options, r filestore.VerifyOptions) (filestore.Restored, error) {
 		f, err := os.Open(from)
 		if err != nil {
-			return holdfast.Restored{}, err
+			return filestore.Restored{}, err
 		}
 		defer f.Close()
-		return holdfast.RestoreTar(ctx, f, dir, o, r)
+		return filestore.RestoreTar(ctx, f, dir, o, r)
 	}},
 }
 
@@ -148,13 +151,13 @@ func TestBackupAndRestore(t *testing.T) {
 			ctx := t.Context()
 			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
 			was := contents(t, s)
-			verified, err := s.Verify(ctx, holdfast.VerifyOptions{})
+			verified, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{})
 			mustDo(t, err)
 			if verified.IndexObjects < 4 || verified.Processing != 3 || verified.Failed != 4 || verified.OpenImports != 1 {
 				t.Fatalf("unexpected fixture: %+v", verified)
 			}
 			before := storetest.TreeOf(t, dir)
-			b, err := form.backup(ctx, s, copied, holdfast.BackupOptions{})
+			b, err := form.backup(ctx, s, copied, filestore.BackupOptions{})
 			mustDo(t, err)
 			storetest.Unchanged(t, dir, before)
 			if b.Store != s.ID() || b.Revision != verified.Revision || b.Messages != verified.Messages || b.Failed != verified.Failed || b.Files != verified.Objects+2 {
@@ -162,9 +165,9 @@ func TestBackupAndRestore(t *testing.T) {
 			}
 			o := storetest.Options(seam.Options{Clock: storetest.Inside(s).Options.Clock, Index: index.TinyConfig})
 			set := storetest.OwnHolders(&o)
-			r, err := form.restore(ctx, copied, to, o, holdfast.RestoreOptions{})
+			r, err := form.restore(ctx, copied, to, o, filestore.VerifyOptions{})
 			mustDo(t, err)
-			want := holdfast.Restored{
+			want := filestore.Restored{
 				Store: r.Store, Revision: b.Revision + 1, CopyOf: s.ID(), CopyRevision: b.Revision, Messages: b.Messages, Failed: b.Failed,
 				Returned: 3, OpenImports: 1, Objects: r.Objects, PayloadBytes: verified.PayloadBytes,
 			}
@@ -207,7 +210,7 @@ func TestBackupDuringCommits(t *testing.T) {
 			was := contents(t, s)
 			calls := 0
 			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
-			_, err := form.backup(t.Context(), s, copied, holdfast.BackupOptions{Progress: func(done, total int64) {
+			_, err := form.backup(t.Context(), s, copied, filestore.BackupOptions{Progress: func(done, total int64) {
 				calls++
 				mustEnqueue(t, s, "mail", queue.Message{Payload: []byte(`"new"`)})
 				if calls == 1 {
@@ -227,7 +230,7 @@ func TestBackupDuringCommits(t *testing.T) {
 				t.Errorf("%d files; objects/ is free: %v", calls, objectsAreFree(t, dir))
 			}
 			o := storetest.Options(seam.Options{Clock: storetest.Inside(s).Options.Clock})
-			_, err = form.restore(t.Context(), copied, to, o, holdfast.RestoreOptions{})
+			_, err = form.restore(t.Context(), copied, to, o, filestore.VerifyOptions{})
 			mustDo(t, err)
 			again, err := holdfast.OpenReadOnly(t.Context(), to, o)
 			mustDo(t, err)
@@ -248,14 +251,14 @@ func TestBackupReadOnly(t *testing.T) {
 	defer reader.Close()
 	before := storetest.TreeOf(t, dir)
 	copied := filepath.Join(t.TempDir(), "copy")
-	b, err := reader.Backup(t.Context(), copied, holdfast.BackupOptions{})
+	b, err := filestore.Of(reader).Backup(t.Context(), copied, filestore.BackupOptions{})
 	mustDo(t, err)
 	storetest.Unchanged(t, dir, before)
 	if time.Until(b.Taken) > time.Minute || b.Store != s.ID() {
 		t.Errorf("%+v", b)
 	}
 	_, err = holdfast.Open(t.Context(), copied, nil)
-	storetest.WantError(t, "open", err, holdfast.ErrNoStore, "copy")
+	storetest.WantError(t, "open", err, queue.ErrNoStore, "copy")
 	mustDo(t, reader.Close())
 	if open := w.Open(); len(open) > 0 {
 		t.Errorf("left open: %q", open)
@@ -263,18 +266,18 @@ func TestBackupReadOnly(t *testing.T) {
 }
 
 // restoredCopy backs s up and opens the restored store.
-func restoredCopy(t *testing.T, s *holdfast.Store) (*holdfast.Store, holdfast.BackupReport, holdfast.Restored) {
+func restoredCopy(t *testing.T, s *holdfast.Store) (*holdfast.Store, filestore.BackupReport, filestore.Restored) {
 	t.Helper()
 	var stream bytes.Buffer
-	b, err := s.BackupTar(t.Context(), &stream, holdfast.BackupOptions{})
+	b, err := filestore.Of(s).BackupTar(t.Context(), &stream, filestore.BackupOptions{})
 	mustDo(t, err)
 	dir, o := filepath.Join(t.TempDir(), "restored"), storetest.Options(seam.Options{Index: storetest.Inside(s).Options.Index})
-	r, err := holdfast.RestoreTar(t.Context(), &stream, dir, o, holdfast.RestoreOptions{})
+	r, err := filestore.RestoreTar(t.Context(), &stream, dir, o, filestore.VerifyOptions{})
 	mustDo(t, err)
 	restored, err := holdfast.Open(t.Context(), dir, o)
 	mustDo(t, err)
 	t.Cleanup(func() { restored.Close() })
-	if v, err := restored.Verify(t.Context(), holdfast.VerifyOptions{}); err != nil || !v.OK || v.Orphans != 0 || v.Processing != 0 {
+	if v, err := filestore.Of(restored).Verify(t.Context(), filestore.VerifyOptions{}); err != nil || !v.OK || v.Orphans != 0 || v.Processing != 0 {
 		t.Errorf("got %+v, %v; want no faults, orphans or leases", v, err)
 	}
 	return restored, b, r
@@ -346,5 +349,31 @@ func TestRestoreEndsCancelledChild(t *testing.T) {
 	got, err := restored.Outcome(ctx, queue.Ref{Queue: "parents", ID: "parent"})
 	if err != nil || got.FailedName != "parent" || r.Returned != 0 || r.Messages != 1 || r.Failed != 2 {
 		t.Errorf("restored %+v with the parent %+v, %v", r, got, err)
+	}
+}
+
+func TestPublicBackupRestoreAndVerify(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	backup, restored := filepath.Join(dir, "backup"), filepath.Join(dir, "restored")
+	open := func(name string) *holdfast.Store {
+		s, err := holdfast.OpenOrCreate(ctx, name, nil)
+		mustDo(t, err)
+		t.Cleanup(func() { s.Close() })
+		return s
+	}
+	original := open(filepath.Join(dir, "original"))
+	mustEnqueue(t, original, "mail", small("a"))
+	mustDo(t, original.Backup(ctx, backup))
+	mustDo(t, holdfast.Restore(ctx, backup, restored, nil))
+	s := open(restored)
+	mustDo(t, s.Verify(ctx))
+
+	payloads, _ := filepath.Glob(filepath.Join(restored, "*", "objects", "*", "payload.json"))
+	if len(payloads) != 1 {
+		t.Fatalf("the restored store has the payloads %q, want one", payloads)
+	}
+	mustDo(t, os.Remove(payloads[0]))
+	if err := s.Verify(ctx); !errors.Is(err, queue.ErrCorrupt) || !strings.Contains(err.Error(), "payload.json") {
+		t.Errorf("got %v, want ErrCorrupt that names the file", err)
 	}
 }

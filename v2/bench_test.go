@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -40,7 +41,7 @@ func BenchmarkCollect(b *testing.B) {
 			mustDo(b, os.Mkdir(at, 0o700), os.WriteFile(filepath.Join(at, disk.PayloadFile), payload, 0o600))
 		}
 		b.StartTimer()
-		r, err := s.Collect(b.Context(), holdfast.CollectOptions{})
+		r, err := filestore.Of(s).Collect(b.Context(), filestore.CollectOptions{})
 		b.StopTimer()
 		if err != nil || r.Objects < orphans {
 			b.Fatalf("%+v, %v", r, err)
@@ -69,7 +70,7 @@ func BenchmarkVerify(b *testing.B) {
 		b.Run(fmt.Sprintf("workers=%d", workers), func(b *testing.B) {
 			b.SetBytes(int64(messages * len(payload)))
 			for b.Loop() {
-				r, err := s.Verify(b.Context(), holdfast.VerifyOptions{Workers: workers})
+				r, err := filestore.Of(s).Verify(b.Context(), filestore.VerifyOptions{Workers: workers})
 				if err != nil || !r.OK || r.Messages != messages {
 					b.Fatalf("%+v, %v", r, err)
 				}

@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -73,7 +74,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 		t.Fatal("the size was not found in the state")
 	}
 	mustDo(t, os.WriteFile(path, []byte(forged), 0o600))
-	r, err := holdfast.VerifyDir(t.Context(), dir, nil, holdfast.VerifyOptions{})
+	r, err := filestore.VerifyDir(t.Context(), dir, nil, filestore.VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || !strings.Contains(r.Faults[0].Reason, "ends after 9 of 9007199254740990") {
 		t.Errorf("verify: %+v, %v", r, err)
 	}
@@ -96,7 +97,7 @@ func TestCounterOverflow(t *testing.T) {
 		s, err := holdfast.Create(t.Context(), dir, nil)
 		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"))
-		mustDo(t, s.Set(t.Context(), holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}))
+		mustDo(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
 		s.Close()
 		path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 		text := string(storetest.MustRead(t, path))
@@ -150,7 +151,7 @@ func TestOlderStateIsRefused(t *testing.T) {
 		mustDo(t, errors.Join(os.WriteFile(path+".put", text, 0o600), os.Rename(path+".put", path)))
 	}
 	replace(old)
-	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, holdfast.ErrReplaced) {
+	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, queue.ErrReplaced) {
 		t.Errorf("claim over an older state: %v, want ErrReplaced", err)
 	}
 	replace(newer)

@@ -59,7 +59,7 @@ type view struct {
 // to engine.Serve.
 func (s *Store) submit(ctx context.Context, c *call) error {
 	if c.writes && s.readOnly {
-		return cmp.Or(ctx.Err(), ErrReadOnly)
+		return cmp.Or(ctx.Err(), queue.ErrReadOnly)
 	}
 	cost := groupcommit.Cost{Exclusive: c.writes, Bytes: c.bytes, Files: c.objects}
 	for {

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -55,7 +56,7 @@ func TestClaimOverManyDamaged(t *testing.T) {
 	t.Parallel()
 	const n = 2*core.MaxDamaged + 100
 	s := manyDamaged(t, n, nil)
-	before := s.Stats()
+	before := filestore.Of(s).Stats()
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 5})
 	mustDo(t, err)
 	if len(c.Deliveries) != 1 || c.Deliveries[0].Receipt.ID != "whole" || len(c.Damaged) != n {
@@ -66,7 +67,7 @@ func TestClaimOverManyDamaged(t *testing.T) {
 			t.Fatalf("failed message %d is %s, want %s", i, d.ID, want)
 		}
 	}
-	if got := s.Stats().Commits - before.Commits; got != 3 {
+	if got := filestore.Of(s).Stats().Commits - before.Commits; got != 3 {
 		t.Errorf("%d commits, want 3", got)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -96,7 +97,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	called := make(chan error)
 	go func() {
-		r, err := s.Collect(ctx, holdfast.CollectOptions{})
+		r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{})
 		if r.Objects > 0 {
 			err = fmt.Errorf("%+v, %w", r, err)
 		}
@@ -109,7 +110,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 	var freed int64
 	collecting.Go(func() {
 		for last := false; ; {
-			r, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: 4})
+			r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{StepEntries: 4})
 			if err != nil || len(r.Kept) > 0 {
 				t.Errorf("collect: %+v, %v", r, err)
 				return
@@ -174,11 +175,11 @@ func TestCollectIsDeferredByAProcess(t *testing.T) {
 	if line := reader.Line(t); line != "shared" {
 		t.Fatalf("the reader printed %q", line)
 	}
-	if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrDeferred) || r.Objects > 0 {
+	if r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{}); !errors.Is(err, holdfast.ErrDeferred) || r.Objects > 0 {
 		t.Errorf("while the reader runs: %+v, %v", r, err)
 	}
 	reader.Kill(t)
-	if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); err != nil || r.Objects != 1 {
+	if r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{}); err != nil || r.Objects != 1 {
 		t.Errorf("after its death: %+v, %v", r, err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -30,7 +31,7 @@ func TestCollectInSteps(t *testing.T) {
 	d, s, w := storetest.SimFixture(t, storetest.WithGarbage)
 	other := storetest.OpenSecond(t, d)
 	steps := 0
-	r, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: 2, Progress: func(r holdfast.CollectReport) {
+	r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{StepEntries: 2, Progress: func(r filestore.CollectReport) {
 		steps++
 		if r.Examined > r.Total {
 			t.Errorf("progress %+v after %d lock holds", r, steps)
@@ -64,7 +65,7 @@ func TestCollectBoundsWorkPerLockHold(t *testing.T) {
 		mustDo(t, os.Truncate(filepath.Join(at, disk.PayloadFile), gc.MaxSweepBytes-1))
 	}
 	var before, most int64
-	r, err := s.Collect(t.Context(), holdfast.CollectOptions{Progress: func(r holdfast.CollectReport) {
+	r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{Progress: func(r filestore.CollectReport) {
 		most, before = max(most, r.Bytes-before), r.Bytes
 	}})
 	if err != nil || r.Objects != 3 || most != 2*(gc.MaxSweepBytes-1) {
@@ -79,12 +80,12 @@ func TestCollectSyncsTheParentFirst(t *testing.T) {
 		return op == fsguard.OpSyncDir && strings.Contains(path, disk.NamespaceDir)
 	}
 	w.Arm(faultfs.FailMatching(parent, unix.EIO, 0))
-	r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
+	r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
 	if !errors.Is(err, unix.EIO) || r.Objects+r.Temps > 0 || len(storetest.Removals(w)) > 0 {
 		t.Errorf("the parent's sync failed: %+v, %v", r, err)
 	}
 	w.Arm(faultfs.Plan{})
-	_, err = s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: 2})
+	_, err = filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{StepEntries: 2})
 	mustDo(t, err)
 	synced := false
 	for _, e := range w.Events() {
@@ -112,14 +113,14 @@ func TestCollectAfterALostSync(t *testing.T) {
 	mustDo(t, err, unsynced.Close())
 
 	other := storetest.OpenSecond(t, d)
-	r, err := other.Collect(t.Context(), holdfast.CollectOptions{})
+	r, err := filestore.Of(other).Collect(t.Context(), filestore.CollectOptions{})
 	if err != nil || r.Objects != 1 {
 		t.Fatalf("collect: %+v, %v", r, err)
 	}
 	for image := range d.Images(200, 1) {
 		after, err := holdfast.Open(context.Background(), simDir, storetest.SimOptions(image.Process()))
 		mustDo(t, err)
-		if v, err := after.Verify(t.Context(), holdfast.VerifyOptions{}); err != nil || !v.OK {
+		if v, err := filestore.Of(after).Verify(t.Context(), filestore.VerifyOptions{}); err != nil || !v.OK {
 			t.Errorf("%s: %+v, %v", image.Describe(), v, err)
 		}
 		after.Close()
@@ -141,12 +142,12 @@ func TestCollectIsDeferred(t *testing.T) {
 		return err
 	}))
 	mustDo(t, second.Close())
-	r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
+	r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
 	if !errors.Is(err, holdfast.ErrDeferred) || !r.Deferred || r.Done || r.Objects+r.Temps > 0 || len(storetest.Removals(w)) > 0 {
 		t.Errorf("with an active reader: %+v, %v", r, err)
 	}
 	mustDo(t, reader.Close())
-	if r, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: 1, Progress: func(r holdfast.CollectReport) {
+	if r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{StepEntries: 1, Progress: func(r filestore.CollectReport) {
 		if r.Objects == 2 {
 			mustDo(t, storetest.Inside(other).Read(t.Context(), func(handles *disk.Handles, _ *core.Tx) (err error) {
 				reader, err = handles.ShareObjects()
@@ -157,7 +158,7 @@ func TestCollectIsDeferred(t *testing.T) {
 		t.Errorf("with a reader between steps: %+v, %v", r, err)
 	}
 	mustDo(t, reader.Close())
-	if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); err != nil || r.Objects != garbage-2 {
+	if r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{}); err != nil || r.Objects != garbage-2 {
 		t.Errorf("after the reader closed: %+v, %v", r, err)
 	}
 	storetest.MustBeClean(t, s, 0, 0)
@@ -173,7 +174,7 @@ func TestCollectIgnoresUncommittedChanges(t *testing.T) {
 			return second(s.Clear(t.Context(), "mail", queue.ClearOptions{Leased: true}))
 		},
 		func() error {
-			r, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: 1})
+			r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{StepEntries: 1})
 			if err == nil && r.Objects > 0 {
 				err = fmt.Errorf("freed: %+v", r)
 			}

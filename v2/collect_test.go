@@ -14,6 +14,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -28,11 +29,11 @@ func TestCollect(t *testing.T) {
 	names := storetest.ObjectNames(t, w, simDir)
 	storetest.MustBeClean(t, s, garbage, 1)
 
-	want := holdfast.CollectReport{
+	want := filestore.CollectReport{
 		Done: true, Revision: storetest.Inside(s).Session.Cached.State.Revision, Objects: garbage, Bytes: 3 * int64(len(small("m000").Payload)), Temps: 1, TempBytes: int64(len("half")),
-		LiveObjects: int64(len(names)) - garbage, Examined: int64(len(names)) + 1, Total: int64(len(names)) + 1, Holds: 2, Kept: []holdfast.CollectKept{},
+		LiveObjects: int64(len(names)) - garbage, Examined: int64(len(names)) + 1, Total: int64(len(names)) + 1, Holds: 2, Kept: []filestore.CollectKept{},
 	}
-	got, err := s.Collect(t.Context(), holdfast.CollectOptions{})
+	got, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
 	want.LiveBytes, want.ReserveBytes, want.FreedBytes = got.LiveBytes, 32<<10, want.Bytes+want.TempBytes
 	if fmt.Sprint(got) != fmt.Sprint(want) || err != nil {
 		t.Errorf("collect: %+v, %v\nwant %+v", got, err, want)
@@ -43,7 +44,7 @@ func TestCollect(t *testing.T) {
 	}
 	want.Objects, want.Bytes, want.Temps, want.TempBytes, want.FreedBytes = 0, 0, 0, 0, 0
 	want.Examined, want.Total = want.LiveObjects, want.LiveObjects
-	got, err = s.Collect(t.Context(), holdfast.CollectOptions{})
+	got, err = filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
 	if fmt.Sprint(got) != fmt.Sprint(want) || err != nil {
 		t.Errorf("collect again: %+v, %v\nwant %+v", got, err, want)
 	}
@@ -57,15 +58,15 @@ func TestCollectDryRun(t *testing.T) {
 	defer reader.Close()
 	before := storetest.ObjectNames(t, w, simDir)
 	w.Arm(faultfs.Plan{})
-	dry, err := reader.Collect(t.Context(), holdfast.CollectOptions{DryRun: true})
+	dry, err := filestore.Of(reader).Collect(t.Context(), filestore.CollectOptions{DryRun: true})
 	mustDo(t, err)
 	if after := storetest.ObjectNames(t, w, simDir); !slices.Equal(after, before) || w.Count(fsguard.OpRemove, fsguard.OpRemoveDir, fsguard.OpWrite, fsguard.OpSyncDir) > 0 {
 		t.Errorf("a dry run left %q of %q\n%s", after, before, w.Trace())
 	}
-	if _, err := reader.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrReadOnly) {
+	if _, err := filestore.Of(reader).Collect(t.Context(), filestore.CollectOptions{}); !errors.Is(err, queue.ErrReadOnly) {
 		t.Errorf("collect of a store opened read-only: %v", err)
 	}
-	done, err := s.Collect(t.Context(), holdfast.CollectOptions{})
+	done, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
 	dry.FreedBytes, dry.ReclaimableBytes = dry.ReclaimableBytes, dry.FreedBytes
 	if dry.DryRun = false; err != nil || fmt.Sprint(dry) != fmt.Sprint(done) {
 		t.Errorf("dry run %+v\nreal run %+v, %v", dry, done, err)
@@ -75,17 +76,17 @@ func TestCollectDryRun(t *testing.T) {
 func TestCollectRefuses(t *testing.T) {
 	_, s, w := storetest.SimFixture(t, storetest.WithGarbage)
 	for _, n := range []int{-1, holdfast.MaxStepEntries + 1} {
-		if _, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: n}); !errors.Is(err, queue.ErrInvalid) {
+		if _, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{StepEntries: n}); !errors.Is(err, queue.ErrInvalid) {
 			t.Errorf("steps of %d: %v", n, err)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := s.Collect(ctx, holdfast.CollectOptions{}); !errors.Is(err, context.Canceled) {
+	if _, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
 	mustDo(t, s.Close())
-	if _, err := s.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, queue.ErrClosed) {
+	if _, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{}); !errors.Is(err, queue.ErrClosed) {
 		t.Errorf("closed: %v", err)
 	}
 	if n := len(storetest.Removals(w)); n > 0 {
@@ -100,7 +101,7 @@ func TestCollectRequiresRecovery(t *testing.T) {
 	lock := d.ReadRaw(storetest.InSim(disk.LockFile))
 	storetest.SetDeadOwner(d)
 	for _, dry := range []bool{false, true} {
-		if _, err := s.Collect(t.Context(), holdfast.CollectOptions{DryRun: dry}); !errors.Is(err, holdfast.ErrStaleLock) {
+		if _, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{DryRun: dry}); !errors.Is(err, holdfast.ErrStaleLock) {
 			t.Errorf("under a dead owner's record, dry %v: %v", dry, err)
 		}
 	}
@@ -112,11 +113,11 @@ func TestCollectRequiresRecovery(t *testing.T) {
 		t.Fatalf("the commit: %v", err)
 	}
 	w.Arm(faultfs.Plan{})
-	if _, err := other.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrStaleLock) {
+	if _, err := filestore.Of(other).Collect(t.Context(), filestore.CollectOptions{}); !errors.Is(err, holdfast.ErrStaleLock) {
 		t.Errorf("with an uncertain commit: %v", err)
 	}
 	before := storetest.Inside(other).Session.Cached.State.Revision - 1 // other has read the uncertain commit
-	r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
+	r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
 	if err != nil || r.Revision <= before+1 || r.Objects != garbage {
 		t.Errorf("after an uncertain commit at revision %d: %+v, %v", before+1, r, err)
 	}
@@ -129,7 +130,7 @@ func TestCollectOnAFullDisk(t *testing.T) {
 	storetest.Inside(s).Options.Index.BufferBytes = 100 // make compacting worthwhile
 	d.SetFree(0)
 	w.Arm(faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpCreate }, unix.ENOSPC, 0))
-	r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
+	r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
 	if err != nil || r.Objects != garbage || !r.OutOfSpace {
 		t.Errorf("collect: %+v, %v", r, err)
 	}
@@ -145,45 +146,45 @@ func TestCollectKeeps(t *testing.T) {
 		entry  string
 		fails  error
 	}{
-		{"name", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/notes.txt", nil) }, holdfast.KeptName, "notes.txt", nil},
-		{"upper-case name", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + strings.ToUpper(tok)) }, holdfast.KeptName, strings.ToUpper(tok), nil},
-		{"a file", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/"+tok, nil) }, holdfast.KeptKind, tok, nil},
+		{"name", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/notes.txt", nil) }, filestore.KeptName, "notes.txt", nil},
+		{"upper-case name", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + strings.ToUpper(tok)) }, filestore.KeptName, strings.ToUpper(tok), nil},
+		{"a file", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/"+tok, nil) }, filestore.KeptKind, tok, nil},
 		{"a symlink", func(d *simfs.Disk, in string) {
 			d.MkdirAll("/data/other")
 			d.WriteRaw("/data/other/"+disk.PayloadFile, []byte("precious"))
 			d.Symlink("/data/other", in+"/"+tok)
-		}, holdfast.KeptKind, tok, nil},
+		}, filestore.KeptKind, tok, nil},
 		{"a payload that is a symlink", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.Symlink("/data/other", in+"/"+tok+"/"+disk.PayloadFile)
-		}, holdfast.KeptKind, tok + "/" + disk.PayloadFile, nil},
-		{"a payload that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + tok + "/" + disk.PayloadFile) }, holdfast.KeptKind, tok + "/" + disk.PayloadFile, nil},
+		}, filestore.KeptKind, tok + "/" + disk.PayloadFile, nil},
+		{"a payload that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + tok + "/" + disk.PayloadFile) }, filestore.KeptKind, tok + "/" + disk.PayloadFile, nil},
 		{"a payload with a second link", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.HardLink(in+"/"+tok+"/"+disk.PayloadFile, "/data/backup")
-		}, holdfast.KeptKind, tok + "/" + disk.PayloadFile, nil},
+		}, filestore.KeptKind, tok + "/" + disk.PayloadFile, nil},
 		{"an object with an extra file", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.WriteRaw(in+"/"+tok+"/payload.json~", []byte("1"))
-		}, holdfast.KeptKind, tok + "/payload.json~", nil},
+		}, filestore.KeptKind, tok + "/payload.json~", nil},
 		{"unreadable", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.Chmod(in+"/"+tok, 0)
-		}, holdfast.KeptUnreadable, tok, unix.EACCES},
+		}, filestore.KeptUnreadable, tok, unix.EACCES},
 		{"unremovable", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.Chmod(in+"/"+tok, 0o500)
-		}, holdfast.KeptRefused, tok, unix.EACCES},
-		{"a temp that is a symlink", func(d *simfs.Disk, in string) { d.Symlink(in, in+"/../"+disk.StateTemp(disk.Token{5})) }, holdfast.KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
-		{"a temp that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(storetest.InSim(disk.StateTemp(disk.Token{5}))) }, holdfast.KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
+		}, filestore.KeptRefused, tok, unix.EACCES},
+		{"a temp that is a symlink", func(d *simfs.Disk, in string) { d.Symlink(in, in+"/../"+disk.StateTemp(disk.Token{5})) }, filestore.KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
+		{"a temp that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(storetest.InSim(disk.StateTemp(disk.Token{5}))) }, filestore.KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, s, _ := storetest.SimFixture(t, storetest.WithGarbage)
 			c.create(d, storetest.InSim(disk.ObjectsDir))
-			r, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: 3})
+			r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{StepEntries: 3})
 			if !errors.Is(err, c.fails) || !r.Done || r.Objects != garbage || r.Temps != 1 {
 				t.Errorf("collect: %+v, %v; want the others gone, and %v", r, err, c.fails)
 			}
@@ -209,12 +210,12 @@ func TestCollectStopsAtPersistentError(t *testing.T) {
 	}{{unix.EROFS, 1}, {unix.EMFILE, 1}, {unix.EIO, garbage}} {
 		_, s, w := storetest.SimFixture(t, storetest.WithGarbage)
 		w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRemoveDir }, c.errno, 0))
-		r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
-		if n := storetest.KeptFor(r, holdfast.KeptRefused); !errors.Is(err, c.errno) || n != int64(c.occurrences) || r.Done != (c.occurrences > 1) {
+		r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
+		if n := storetest.KeptFor(r, filestore.KeptRefused); !errors.Is(err, c.errno) || n != int64(c.occurrences) || r.Done != (c.occurrences > 1) {
 			t.Errorf("%v: %+v, %v; want the error %d times", c.errno, r, err, c.occurrences)
 		}
 		w.Arm(faultfs.Plan{})
-		if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); err != nil || r.Objects != garbage {
+		if r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{}); err != nil || r.Objects != garbage {
 			t.Errorf("after %v: %+v, %v", c.errno, r, err)
 		}
 		storetest.MustBeClean(t, s, 0, 0)

@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/autocollect"
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -71,7 +72,7 @@ func TestCollectsOldGarbageWhenAnotherProgramFillsTheDisk(t *testing.T) {
 		finishOne(t, sc.Store, "mail")
 		sc.pass(t, time.Hour)
 		sc.counted(t, "collections with ample space", &c.collections, 1)
-		sc.disk.SetFree(holdfast.DefaultMinFreeBytes - 1<<20)
+		sc.disk.SetFree(filestore.DefaultMinFreeBytes - 1<<20)
 		sc.pass(t, notify.PollWithEvents+time.Second)
 		sc.wantHealth(t, sc.Store)
 	})

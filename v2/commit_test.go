@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -69,7 +70,7 @@ func TestReplacedInsideACommit(t *testing.T) {
 	mustDo(t, err)
 	w.Arm(hookAt(fsguard.OpSyncDir, disk.ObjectsDir, func() { mustDo(t, space.Rename("foreign", disk.StateFile)) }))
 	_, err = s.Enqueue(t.Context(), "mail", small("b"))
-	storetest.WantError(t, "enqueue", err, holdfast.ErrReplaced, disk.StateFile)
+	storetest.WantError(t, "enqueue", err, queue.ErrReplaced, disk.StateFile)
 	if is, err := space.Lstat(disk.StateFile); err != nil || is.Identity != info.Identity {
 		t.Errorf("state.json was overwritten: %+v, %v", is, err)
 	}
@@ -97,11 +98,11 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 			if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
 				t.Errorf("enqueue: %v, want EIO and no uncertainty", err)
 			}
-			st, err := s.Inspect(t.Context(), holdfast.InspectOptions{Orphans: true})
+			st, err := filestore.Of(s).Inspect(t.Context(), filestore.InspectOptions{Orphans: true})
 			if err != nil || !st.Confirmed || st.Orphans != 0 {
 				t.Errorf("status %+v, %v; want it confirmed, without orphans", st, err)
 			}
-			report, err := s.Verify(t.Context(), holdfast.VerifyOptions{})
+			report, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{})
 			if err != nil || !report.OK || report.Temps != 0 {
 				t.Errorf("verify %+v, %v", report, err)
 			}

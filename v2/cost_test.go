@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -63,13 +64,13 @@ func TestWriteCostIsFlat(t *testing.T) {
 					mustDo(t, second(s.Update(ctx, batch...)))
 				}
 			}
-			before := s.Stats().BytesWritten
+			before := filestore.Of(s).Stats().BytesWritten
 			for i := range messages {
 				c := message(backlog + i)
 				mustEnqueue(t, s, c.Queue, c.Message)
 				mustDo(t, s.Ack(ctx, mustClaim(t, s, c.Queue, queue.ClaimOptions{})[0].Receipt))
 			}
-			got := (s.Stats().BytesWritten - before) / messages
+			got := (filestore.Of(s).Stats().BytesWritten - before) / messages
 			t.Logf("%d bytes per message", got)
 			if got > limit {
 				t.Errorf("want at most %d", limit)

@@ -9,7 +9,9 @@ import (
 	"slices"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
@@ -17,7 +19,7 @@ import (
 // Create creates a store in dir, which must be empty or missing. Its parent
 // must exist. On nil the store is durable, including dir's own entry.
 //
-// If two calls race, one returns ErrExists. After another error dir may hold a
+// If two calls race, one returns queue.ErrExists. After another error dir may hold a
 // partial store: Open then returns ErrInterruptedInit, and ResumeCreate
 // finishes it.
 func Create(ctx context.Context, dir string, o *Options) (*Store, error) {
@@ -30,13 +32,13 @@ func Create(ctx context.Context, dir string, o *Options) (*Store, error) {
 			if err := disk.CheckComplete(root, dir); err != nil {
 				return err
 			}
-			return fmt.Errorf("%s: %w", dir, ErrExists)
+			return fmt.Errorf("%s: %w", dir, queue.ErrExists)
 		}
 		if slices.Contains(names, disk.RestoringDir) {
 			return disk.NoStore(root, dir)
 		}
 		if len(names) > 0 {
-			return fmt.Errorf("%s contains %q: %w", dir, names[0], ErrNotEmpty)
+			return fmt.Errorf("%s contains %q: %w", dir, names[0], queue.ErrNotEmpty)
 		}
 		// Find out whether directory fsync works before creating anything.
 		if err := root.Sync(); err != nil {
@@ -47,13 +49,13 @@ func Create(ctx context.Context, dir string, o *Options) (*Store, error) {
 }
 
 // ResumeCreate finishes an interrupted Create, after checking that dir has no
-// state or object to lose. It returns ErrExists for a complete store and
-// ErrNoStore if there is none.
+// state or object to lose. It returns queue.ErrExists for a complete store and
+// queue.ErrNoStore if there is none.
 func ResumeCreate(ctx context.Context, dir string, o *Options) (*Store, error) {
 	return create(ctx, dir, o, false, func(s *Store, root fsguard.Dir) error {
 		err := disk.CheckComplete(root, dir)
 		if err == nil {
-			return fmt.Errorf("%s: %w", dir, ErrExists)
+			return fmt.Errorf("%s: %w", dir, queue.ErrExists)
 		}
 		if !errors.Is(err, ErrInterruptedInit) {
 			return err
@@ -139,7 +141,7 @@ func (s *Store) build(root fsguard.Dir) error {
 	if err != nil {
 		return err
 	}
-	st := &disk.State{Revision: 1, Tree: index.New(nil), Settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
+	st := &disk.State{Revision: 1, Tree: index.New(nil), Settings: filestore.Settings{OnDeadOwner: s.opts.OnDeadOwner}}
 	created := core.CreatedRecord(s.now())
 	st.Tree.Set(created.Key, created.Value, false)
 	for _, t := range []*disk.Token{&st.Store, &st.Commit} {

@@ -18,7 +18,9 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/seam"
@@ -61,25 +63,25 @@ func TestCreateDestinations(t *testing.T) {
 			mustDo(t, os.Mkdir(dir+"-real", 0o700), os.Symlink(dir+"-real", dir))
 		}},
 		{name: "no parent", prepare: func(t *testing.T, dir string) { mustDo(t, os.Remove(filepath.Dir(dir))) }, want: fs.ErrNotExist, names: "home"},
-		{name: "a file", prepare: func(t *testing.T, dir string) { mustDo(t, os.WriteFile(dir, nil, 0o600)) }, want: holdfast.ErrUnsafe, names: "store"},
+		{name: "a file", prepare: func(t *testing.T, dir string) { mustDo(t, os.WriteFile(dir, nil, 0o600)) }, want: queue.ErrUnsafe, names: "store"},
 		{name: "a dangling symlink", prepare: func(t *testing.T, dir string) { mustDo(t, os.Symlink("nowhere", dir)) }, want: fs.ErrNotExist, names: "store"},
-		{name: "a FIFO", prepare: func(t *testing.T, dir string) { mustDo(t, unix.Mkfifo(dir, 0o600)) }, want: holdfast.ErrUnsafe, names: "store"},
-		{name: "an unrelated file", prepare: inside("notes.txt"), want: holdfast.ErrNotEmpty, names: `"notes.txt"`},
-		{name: "a hidden file", prepare: inside(".nomedia"), want: holdfast.ErrNotEmpty, names: `".nomedia"`},
-		{name: "an unrelated directory", prepare: inside("lost+found/"), want: holdfast.ErrNotEmpty, names: `"lost+found"`},
-		{name: "a store", prepare: store, want: holdfast.ErrExists, names: "store"},
-		{name: "a store and a file", prepare: func(t *testing.T, dir string) { store(t, dir); inside("zebra")(t, dir) }, want: holdfast.ErrExists, names: "store"},
+		{name: "a FIFO", prepare: func(t *testing.T, dir string) { mustDo(t, unix.Mkfifo(dir, 0o600)) }, want: queue.ErrUnsafe, names: "store"},
+		{name: "an unrelated file", prepare: inside("notes.txt"), want: queue.ErrNotEmpty, names: `"notes.txt"`},
+		{name: "a hidden file", prepare: inside(".nomedia"), want: queue.ErrNotEmpty, names: `".nomedia"`},
+		{name: "an unrelated directory", prepare: inside("lost+found/"), want: queue.ErrNotEmpty, names: `"lost+found"`},
+		{name: "a store", prepare: store, want: queue.ErrExists, names: "store"},
+		{name: "a store and a file", prepare: func(t *testing.T, dir string) { store(t, dir); inside("zebra")(t, dir) }, want: queue.ErrExists, names: "store"},
 		{name: "an empty namespace", prepare: inside(disk.NamespaceDir + "/"), want: holdfast.ErrInterruptedInit, names: "store"},
-		{name: "a foreign namespace", prepare: inside(disk.NamespaceDir + "/notes.txt"), want: holdfast.ErrCorrupt, names: "notes.txt"},
-		{name: "a namespace with an object", prepare: inside(disk.NamespaceDir + "/objects/a/"), want: holdfast.ErrCorrupt, names: "objects/"},
-		{name: "a file as the namespace", prepare: inside(disk.NamespaceDir), want: holdfast.ErrUnsafe, names: disk.NamespaceDir},
+		{name: "a foreign namespace", prepare: inside(disk.NamespaceDir + "/notes.txt"), want: queue.ErrCorrupt, names: "notes.txt"},
+		{name: "a namespace with an object", prepare: inside(disk.NamespaceDir + "/objects/a/"), want: queue.ErrCorrupt, names: "objects/"},
+		{name: "a file as the namespace", prepare: inside(disk.NamespaceDir), want: queue.ErrUnsafe, names: disk.NamespaceDir},
 		{name: "a symlink as the namespace", prepare: func(t *testing.T, dir string) {
 			store(t, dir+"-other")
 			mustDo(t, os.Mkdir(dir, 0o700), os.Symlink(filepath.Join(dir+"-other", disk.NamespaceDir), filepath.Join(dir, disk.NamespaceDir)))
-		}, want: holdfast.ErrUnsafe, names: disk.NamespaceDir},
-		{name: "a directory that the world may write", prepare: mode(0o707), want: holdfast.ErrUnsafe, names: "0707"},
-		{name: "a directory that the group may write", prepare: mode(0o770), want: holdfast.ErrUnsafe, names: "0770"},
-		{name: "a sticky world-writable directory", prepare: mode(0o777 | fs.ModeSticky), want: holdfast.ErrUnsafe, names: "0777"},
+		}, want: queue.ErrUnsafe, names: disk.NamespaceDir},
+		{name: "a directory that the world may write", prepare: mode(0o707), want: queue.ErrUnsafe, names: "0707"},
+		{name: "a directory that the group may write", prepare: mode(0o770), want: queue.ErrUnsafe, names: "0770"},
+		{name: "a sticky world-writable directory", prepare: mode(0o777 | fs.ModeSticky), want: queue.ErrUnsafe, names: "0777"},
 		{name: "a directory that others may write, allowed", prepare: mode(0o777), o: holdfast.Options{AllowUnsafeRoot: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -135,12 +137,12 @@ func TestRootOfAnotherUser(t *testing.T) {
 		before := d.Tree()
 		names := filepath.Base(filepath.Join(simDir, part))
 		_, err := holdfast.Open(t.Context(), simDir, storetest.Options(seam.Options{FS: d.Process()}))
-		storetest.WantError(t, "open", err, holdfast.ErrUnsafe, names)
+		storetest.WantError(t, "open", err, queue.ErrUnsafe, names)
 		if part == "" {
 			_, err = holdfast.Create(t.Context(), simDir, storetest.Options(seam.Options{FS: d.Process()}))
-			storetest.WantError(t, "create", err, holdfast.ErrUnsafe, names)
+			storetest.WantError(t, "create", err, queue.ErrUnsafe, names)
 			_, err = holdfast.ResumeCreate(t.Context(), simDir, storetest.Options(seam.Options{FS: d.Process()}))
-			storetest.WantError(t, "resume", err, holdfast.ErrUnsafe, names)
+			storetest.WantError(t, "resume", err, queue.ErrUnsafe, names)
 		}
 		if d.Tree() != before {
 			t.Errorf("changed:\n%s", d.Tree())
@@ -191,7 +193,7 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 		switch {
 		case err == nil:
 			won++
-		case !errors.Is(err, holdfast.ErrExists):
+		case !errors.Is(err, queue.ErrExists):
 			t.Errorf("create: %v", err)
 		}
 	}
@@ -269,7 +271,7 @@ func classifyStore(t *testing.T, d *simfs.Disk, at string) string {
 	case err == nil:
 		state = "whole"
 		s.Close()
-	case errors.Is(err, holdfast.ErrNoStore):
+	case errors.Is(err, queue.ErrNoStore):
 		state = "nothing"
 	case errors.Is(err, holdfast.ErrInterruptedInit):
 		state = "interrupted"
@@ -298,7 +300,7 @@ func checkResume(t *testing.T, d *simfs.Disk, at, state string) {
 		}
 	}
 	s, err := holdfast.ResumeCreate(t.Context(), simDir, o)
-	want := map[string]error{"interrupted": nil, "nothing": holdfast.ErrNoStore, "whole": holdfast.ErrExists}[state]
+	want := map[string]error{"interrupted": nil, "nothing": queue.ErrNoStore, "whole": queue.ErrExists}[state]
 	if !errors.Is(err, want) {
 		t.Errorf("%s: %s: resume: %v", at, state, err)
 		return
@@ -313,7 +315,7 @@ func checkResume(t *testing.T, d *simfs.Disk, at, state string) {
 		}
 	}
 	mustEnqueue(t, s, "mail", small("a"))
-	r, err := s.Verify(t.Context(), holdfast.VerifyOptions{})
+	r, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{})
 	if err != nil || !r.OK || !r.Confirmed || r.Temps > 0 || r.Messages != 1 {
 		t.Errorf("%s: %s: verify: %+v, %v", at, state, r, err)
 	}

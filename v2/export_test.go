@@ -5,6 +5,7 @@ package holdfast
 import (
 	"context"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
 )
@@ -25,10 +26,11 @@ func (s *Store) IsReadOnly() bool        { return s.readOnly }
 func (s *Store) Swept() string           { return s.swept }
 func (s *Store) HolderKey() liveness.Key { return s.holderKey(s.session.Handles) }
 
-func (i *Import) SetToken(t disk.Token) { i.token = t }
+// SetToken changes the token of an import.
+func SetToken(i filestore.Import, t disk.Token) { i.(*importer).token = t }
 
 // ImportWith returns the handle of an import without opening it.
-func (s *Store) ImportWith(t disk.Token) *Import { return &Import{s: s, token: t} }
+func (s *Store) ImportWith(t disk.Token) filestore.Import { return &importer{s: s, token: t} }
 
 // CommitSomething commits a changed setting and returns the new revision.
 func (s *Store) CommitSomething(ctx context.Context) (revision uint64, err error) {

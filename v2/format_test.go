@@ -78,7 +78,7 @@ func TestInvalidRecordsAreRefused(t *testing.T) {
 				defer s.Close()
 				err = errors.Join(second(s.Show(t.Context(), "mail", "ann")), second(s.Show(t.Context(), "mail", "bob")))
 			}
-			storetest.WantError(t, "show", err, holdfast.ErrCorrupt, disk.StateFile)
+			storetest.WantError(t, "show", err, queue.ErrCorrupt, disk.StateFile)
 		})
 	}
 }

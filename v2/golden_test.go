@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -79,7 +80,7 @@ func TestGolden(t *testing.T) {
 func TestEarlierLayoutsAreRefused(t *testing.T) {
 	for _, name := range []string{"old-plain", "old-spares", "old-index", "old-index-2"} {
 		t.Run(name, func(t *testing.T) {
-			storetest.MustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), holdfast.ErrVersion, disk.StateFile)
+			storetest.MustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), queue.ErrVersion, disk.StateFile)
 		})
 	}
 }
@@ -90,7 +91,7 @@ func writeGolden(t *testing.T, to string, build func(*testing.T, *holdfast.Store
 	now.Wall, now.Boot = now.Wall.Add(-10*time.Minute), now.Boot-10*time.Minute
 	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: now, Index: index.TinyConfig}))
 	build(t, s, now)
-	mustDo(t, second(s.Collect(t.Context(), holdfast.CollectOptions{})), os.CopyFS(to, os.DirFS(dir)))
+	mustDo(t, second(filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})), os.CopyFS(to, os.DirFS(dir)))
 	for _, name := range disk.ReserveNames {
 		mustDo(t, os.Remove(filepath.Join(to, disk.NamespaceDir, name)))
 	}
@@ -114,9 +115,9 @@ func TestGoldenImportResumes(t *testing.T) {
 	dir := goldenCopy(t, filepath.Join(goldenDir, "import-open"))
 	s, err := holdfast.Open(t.Context(), dir, storetest.Options(seam.Options{Clock: storetest.FixedClock{At: goldenNow}}))
 	mustDo(t, err)
-	i, err := s.OpenImport(t.Context(), "mail", holdfast.ImportToken(storetest.NamedToken("import")))
+	i, err := filestore.Of(s).OpenImport(t.Context(), "mail", filestore.ImportToken(storetest.NamedToken("import")))
 	mustDo(t, err)
-	n, err := i.Add(t.Context(), storetest.ImportedMessage("twice", holdfast.ImportedClaimed), storetest.ImportedMessage("new", holdfast.ImportedPending), storetest.ImportedMessage("bad", holdfast.ImportedFailed))
+	n, err := i.Add(t.Context(), storetest.ImportedMessage("twice", filestore.ImportedClaimed), storetest.ImportedMessage("new", filestore.ImportedPending), storetest.ImportedMessage("bad", filestore.ImportedFailed))
 	if err != nil || n != 1 {
 		t.Errorf("added %d, %v; want 1", n, err)
 	}
@@ -170,16 +171,16 @@ func makeBusy(t *testing.T, s *holdfast.Store, now *manualClock) {
 	mustDo(t, s.Pause(ctx, "keyed"), second(s.Update(ctx, queue.CursorChange{Queue: "keyed", Cursor: "42"})))
 	mustEnqueue(t, s, "bin", small("x"), small("y"))
 	mustDo(t, second(s.Clear(ctx, "bin", queue.ClearOptions{})))
-	mustDo(t, s.Set(ctx, holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}))
+	mustDo(t, filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
 }
 
 // makeImport leaves an open import with messages in each state in an existing
 // queue.
-func makeImport(t *testing.T, s *holdfast.Store, now *manualClock) *holdfast.Import {
+func makeImport(t *testing.T, s *holdfast.Store, now *manualClock) filestore.Import {
 	mustEnqueue(t, s, "mail", small("old"), small("both"))
 	mustDo(t, s.SetFailedNamespace(t.Context(), "mail", "mail-failed"))
 	now.Wall, now.Boot = now.Wall.Add(time.Second), now.Boot+time.Second
 	return storetest.MustImport(t, s, "mail", storetest.NamedToken("import"),
-		storetest.ImportedMessage("both", holdfast.ImportedClaimed), storetest.ImportedMessage("twice", holdfast.ImportedClaimed), storetest.ImportedMessage("twice", holdfast.ImportedPending),
-		storetest.ImportedMessage("waits", holdfast.ImportedPending), storetest.ImportedMessage("bad", holdfast.ImportedFailed))
+		storetest.ImportedMessage("both", filestore.ImportedClaimed), storetest.ImportedMessage("twice", filestore.ImportedClaimed), storetest.ImportedMessage("twice", filestore.ImportedPending),
+		storetest.ImportedMessage("waits", filestore.ImportedPending), storetest.ImportedMessage("bad", filestore.ImportedFailed))
 }

@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -178,7 +179,7 @@ func TestHealthAfterInterruptedCommit(t *testing.T) {
 		sc.wantHealth(t, sc.Store, "warning needs_recovery")
 		sc.wantHealth(t, reader, "outage needs_recovery")
 
-		mustDo(t, sc.Set(t.Context(), holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}))
+		mustDo(t, filestore.Of(sc).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
 		storetest.SetDeadOwner(sc.disk)
 		sc.wantHealth(t, sc.Store, "warning needs_recovery")
 		sc.wantHealth(t, reader, "warning needs_recovery")
@@ -214,9 +215,9 @@ func TestHealthSaysWhatUsesSpace(t *testing.T) {
 		mustDo(t, second(sc.Fail(t.Context(), mustClaim(t, sc.Store, "photos", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{Cause: "broken"})))
 		sc.disk.WriteRaw("/data/video", make([]byte, 5<<20))
 
-		sc.disk.SetFree(holdfast.DefaultMinFreeBytes + 4<<20)
+		sc.disk.SetFree(filestore.DefaultMinFreeBytes + 4<<20)
 		sc.wantHealth(t, sc.Store)
-		sc.disk.SetFree(holdfast.DefaultMinFreeBytes)
+		sc.disk.SetFree(filestore.DefaultMinFreeBytes)
 		sc.wantHealth(t, sc.Store, "warning low_space")
 		mustEnqueue(t, sc.Store, "tiny", small("last"))
 		storetest.WantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "b"), queue.ErrFull, "")
@@ -264,7 +265,7 @@ func TestHealthDoesNotScan(t *testing.T) {
 		sc.wantHealth(t, sc.Store, "problem low_space")
 		health := sc.ops.Count(fsguard.OpRead)
 		sc.ops.Arm(faultfs.Plan{Reads: true})
-		mustDo(t, second(sc.Inspect(t.Context(), holdfast.InspectOptions{Orphans: true})))
+		mustDo(t, second(filestore.Of(sc).Inspect(t.Context(), filestore.InspectOptions{Orphans: true})))
 		if scan := sc.ops.Count(fsguard.OpRead); health > 40 || scan < 200 {
 			t.Errorf("Health made %d reads, and a scan %d", health, scan)
 		}
@@ -282,10 +283,10 @@ func TestHealthDuringCollect(t *testing.T) {
 	reader, err := holdfast.OpenReadOnly(t.Context(), simDir, storetest.SimOptions(w))
 	mustDo(t, err)
 	defer reader.Close()
-	var report holdfast.CollectReport
+	var report filestore.CollectReport
 	w.Arm(storetest.Watch(func(op fsguard.Op, path string) {
 		if op == fsguard.OpOpen && strings.HasSuffix(path, disk.IndexFile) && !report.Done {
-			report, err = collector.Collect(t.Context(), holdfast.CollectOptions{})
+			report, err = filestore.Of(collector).Collect(t.Context(), filestore.CollectOptions{})
 			mustDo(t, err)
 		}
 	}))

@@ -61,15 +61,8 @@ func (s *Store) holder(p *disk.Handles) (disk.Token, error) {
 	return h.Name, nil
 }
 
-// Holder returns a file that marks this process's claims as alive. Pass it to a
-// child in exec.Cmd.ExtraFiles: if this process is killed while the child works
-// on, the claims end only at their deadlines or when the child exits.
-//
-// The file's flock lasts until its last descriptor is closed (flock(2)), and
-// covers all claims of this process. Never unlock it. The caller closes the
-// returned file. Errors are those of Claim, or ErrCorrupt if holders/ is
-// missing.
-func (s *Store) Holder(ctx context.Context) (*os.File, error) {
+// Holder implements filestore.Store.
+func (s admin) Holder(ctx context.Context) (*os.File, error) {
 	var key liveness.Key
 	err := s.submit(ctx, &call{writes: true, apply: func(v *view) error {
 		key = s.holderKey(v.handles)

@@ -75,7 +75,7 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 	}))
 	other := b.handle(t, p, w)
 	_, err := storetest.HoldNow(other)
-	storetest.WantError(t, "hold", err, holdfast.ErrUnsafe, "locked by another process")
+	storetest.WantError(t, "hold", err, queue.ErrUnsafe, "locked by another process")
 	b.wantFiles(t)
 	mustHold(t, other)
 }

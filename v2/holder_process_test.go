@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -64,7 +65,7 @@ func holdAndRun(args []string) error {
 	if err != nil {
 		return err
 	}
-	file, err := s.Holder(ctx)
+	file, err := filestore.Of(s).Holder(ctx)
 	if err != nil {
 		return err
 	}

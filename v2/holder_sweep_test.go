@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -53,7 +54,7 @@ func TestIrregularHolderFiles(t *testing.T) {
 		t.Errorf("a sweep left %q of %q", after, before)
 	}
 
-	var report holdfast.Report
+	var report filestore.Report
 	mustDo(t, verifyHolders(storetest.Inside(p.Store).Session.Handles, &report))
 	var got []string
 	for _, f := range report.Faults {

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -136,7 +137,7 @@ func TestHolderDescriptor(t *testing.T) {
 	before := mustStatus(t, one.Store).Revision
 	var dups []*os.File
 	for range 2 {
-		dup, err := one.Holder(t.Context())
+		dup, err := filestore.Of(one).Holder(t.Context())
 		mustDo(t, err)
 		dups = append(dups, dup)
 	}
@@ -172,7 +173,7 @@ func TestHolderCreatedConcurrently(t *testing.T) {
 	for i := range 12 {
 		s := []*holdfast.Store{p.Store, second}[i%2]
 		wg.Go(func() {
-			file, err := s.Holder(t.Context())
+			file, err := filestore.Of(s).Holder(t.Context())
 			if err != nil {
 				t.Error(err)
 				return
@@ -207,14 +208,14 @@ func TestHolderRefusals(t *testing.T) {
 		{"simulated", t.Context(), p.Store, errors.ErrUnsupported},
 		{"cancelled", cancelled, p.Store, context.Canceled},
 		{"closed", t.Context(), closed, queue.ErrClosed},
-		{"read-only", t.Context(), reader, holdfast.ErrReadOnly},
+		{"read-only", t.Context(), reader, queue.ErrReadOnly},
 	} {
-		if f, err := c.s.Holder(c.ctx); f != nil || !errors.Is(err, c.want) {
+		if f, err := filestore.Of(c.s).Holder(c.ctx); f != nil || !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, %v; want %v", c.name, f, err, c.want)
 		}
 	}
 	d.Remove(b.at())
-	if f, err := b.process(t).Holder(t.Context()); f != nil || !errors.Is(err, holdfast.ErrCorrupt) {
+	if f, err := filestore.Of(b.process(t)).Holder(t.Context()); f != nil || !errors.Is(err, queue.ErrCorrupt) {
 		t.Errorf("without holders/: %v, %v", f, err)
 	}
 }
@@ -227,9 +228,9 @@ func TestHoldersDirectory(t *testing.T) {
 		names   string
 		fault   string // expected from Verify
 	}{
-		{"missing", func(d *simfs.Disk, at string) {}, holdfast.ErrCorrupt, "holders: missing", "holders is missing"},
-		{"a symlink", func(d *simfs.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, holdfast.ErrUnsafe, "holders", ""},
-		{"a file", func(d *simfs.Disk, at string) { d.WriteRaw(at, nil) }, holdfast.ErrUnsafe, "holders", ""},
+		{"missing", func(d *simfs.Disk, at string) {}, queue.ErrCorrupt, "holders: missing", "holders is missing"},
+		{"a symlink", func(d *simfs.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, queue.ErrUnsafe, "holders", ""},
+		{"a file", func(d *simfs.Disk, at string) { d.WriteRaw(at, nil) }, queue.ErrUnsafe, "holders", ""},
 		{"not readable", func(d *simfs.Disk, at string) { d.MkdirAll(at); d.Chmod(at, 0) }, fs.ErrPermission, "holders", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -255,7 +256,7 @@ func TestHoldersDirectory(t *testing.T) {
 			if c.want == fs.ErrPermission {
 				return
 			}
-			var report holdfast.Report
+			var report filestore.Report
 			mustDo(t, verifyHolders(storetest.Inside(p.Store).Session.Handles, &report))
 			reasons := ""
 			for _, f := range report.Faults {

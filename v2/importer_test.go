@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -25,19 +26,19 @@ func TestImport(t *testing.T) {
 	s, dir := storetest.New(t, nil)
 	ctx := t.Context()
 	x := storetest.NamedToken("import")
-	i := storetest.MustImport(t, s, "mail", x, storetest.ImportedMessage("both", holdfast.ImportedClaimed), storetest.ImportedMessage("both", holdfast.ImportedPending), storetest.ImportedMessage("f", holdfast.ImportedFailed))
-	if i.Token() != holdfast.ImportToken(x) || i.Queue() != "mail" || i.Closed() {
+	i := storetest.MustImport(t, s, "mail", x, storetest.ImportedMessage("both", filestore.ImportedClaimed), storetest.ImportedMessage("both", filestore.ImportedPending), storetest.ImportedMessage("f", filestore.ImportedFailed))
+	if i.Token() != filestore.ImportToken(x) || i.Queue() != "mail" || i.Closed() {
 		t.Errorf("import %s into %s, closed %v", i.Token(), i.Queue(), i.Closed())
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{})
 	if err != nil || st.Complete() || !st.Queues["mail"].Importing {
 		t.Errorf("status %+v, %v", st, err)
 	}
-	var open *holdfast.ImportingError
-	if _, err := s.Claim(ctx, "mail", queue.ClaimOptions{}); !errors.Is(err, holdfast.ErrImporting) || !errors.As(err, &open) || open.Token != i.Token() || open.Queue != "mail" {
+	var open *filestore.ImportingError
+	if _, err := s.Claim(ctx, "mail", queue.ClaimOptions{}); !errors.Is(err, queue.ErrImporting) || !errors.As(err, &open) || open.Token != i.Token() || open.Queue != "mail" {
 		t.Errorf("claim: %v", err)
 	}
-	if _, err := s.EnqueueBatch(ctx, "mail", storetest.Smalls(3)); !errors.Is(err, holdfast.ErrImporting) {
+	if _, err := s.EnqueueBatch(ctx, "mail", storetest.Smalls(3)); !errors.Is(err, queue.ErrImporting) {
 		t.Errorf("enqueue: %v", err)
 	}
 	if errors.Is(open, queue.ErrNeedsOperator) {
@@ -59,9 +60,9 @@ func TestImport(t *testing.T) {
 	other, err := holdfast.Open(ctx, dir, nil)
 	mustDo(t, err)
 	defer other.Close()
-	again, err := other.OpenImport(ctx, "mail", holdfast.ImportToken(x))
+	again, err := filestore.Of(other).OpenImport(ctx, "mail", filestore.ImportToken(x))
 	mustDo(t, err)
-	n, err := again.Add(ctx, storetest.ImportedMessage("both", holdfast.ImportedClaimed), storetest.ImportedMessage("both", holdfast.ImportedPending), storetest.ImportedMessage("f", holdfast.ImportedFailed), storetest.ImportedMessage("new", holdfast.ImportedPending))
+	n, err := again.Add(ctx, storetest.ImportedMessage("both", filestore.ImportedClaimed), storetest.ImportedMessage("both", filestore.ImportedPending), storetest.ImportedMessage("f", filestore.ImportedFailed), storetest.ImportedMessage("new", filestore.ImportedPending))
 	if err != nil || n != 1 {
 		t.Errorf("added %d, %v; want 1", n, err)
 	}
@@ -69,14 +70,14 @@ func TestImport(t *testing.T) {
 	if !i.Closed() || !again.Closed() {
 		t.Error("not closed")
 	}
-	want := []holdfast.ImportInfo{{holdfast.ImportToken(x), "mail", true}}
-	if got, err := s.Imports(ctx); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
+	want := []filestore.ImportInfo{{filestore.ImportToken(x), "mail", true}}
+	if got, err := filestore.Of(s).Imports(ctx); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("remembered %+v, %v", got, err)
 	}
-	if n, err := i.Add(ctx, storetest.ImportedMessage("late", holdfast.ImportedPending)); n != 0 || !errors.Is(err, holdfast.ErrNotImporting) {
+	if n, err := i.Add(ctx, storetest.ImportedMessage("late", filestore.ImportedPending)); n != 0 || !errors.Is(err, core.ErrNotImporting) {
 		t.Errorf("added %d, %v", n, err)
 	}
-	if err := i.Abandon(ctx); !errors.Is(err, holdfast.ErrNotImporting) {
+	if err := i.Abandon(ctx); !errors.Is(err, core.ErrNotImporting) {
 		t.Errorf("abandon: %v", err)
 	}
 
@@ -86,7 +87,7 @@ func TestImport(t *testing.T) {
 	}
 	mustDo(t, s.Ack(ctx, d[0].Receipt))
 	before := storetest.TreeOf(t, dir)
-	once, err := s.OpenImport(ctx, "mail", holdfast.ImportToken(x))
+	once, err := filestore.Of(s).OpenImport(ctx, "mail", filestore.ImportToken(x))
 	if err != nil || !once.Closed() {
 		t.Errorf("opened once more: closed %v, %v", once.Closed(), err)
 	}
@@ -94,23 +95,23 @@ func TestImport(t *testing.T) {
 }
 
 func TestImportTokens(t *testing.T) {
-	a, b := holdfast.NewImportToken(), holdfast.NewImportToken()
+	a, b := filestore.NewImportToken(), filestore.NewImportToken()
 	if a == b {
 		t.Error("two new tokens are equal")
 	}
-	if got, err := holdfast.ParseImportToken(a.String()); err != nil || got != a {
+	if got, err := filestore.ParseImportToken(a.String()); err != nil || got != a {
 		t.Errorf("%s parses to %s, %v", a, got, err)
 	}
-	for _, bad := range []string{"", "x", strings.ToUpper(a.String()), a.String() + "a", (holdfast.ImportToken{}).String()} {
-		if _, err := holdfast.ParseImportToken(bad); !errors.Is(err, queue.ErrInvalid) {
+	for _, bad := range []string{"", "x", strings.ToUpper(a.String()), a.String() + "a", (filestore.ImportToken{}).String()} {
+		if _, err := filestore.ParseImportToken(bad); !errors.Is(err, queue.ErrInvalid) {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
 	s, _ := storetest.New(t, nil)
-	if _, err := s.OpenImport(t.Context(), "mail", holdfast.ImportToken{}); !errors.Is(err, queue.ErrInvalid) {
+	if _, err := filestore.Of(s).OpenImport(t.Context(), "mail", filestore.ImportToken{}); !errors.Is(err, queue.ErrInvalid) {
 		t.Errorf("the zero token: %v", err)
 	}
-	if _, err := s.OpenImport(t.Context(), "mail/size", a); !errors.Is(err, queue.ErrInvalidName) {
+	if _, err := filestore.Of(s).OpenImport(t.Context(), "mail/size", a); !errors.Is(err, queue.ErrInvalidName) {
 		t.Errorf("invalid queue name: %v", err)
 	}
 }
@@ -118,29 +119,29 @@ func TestImportTokens(t *testing.T) {
 // One invalid message fails the whole batch.
 func TestImportValidation(t *testing.T) {
 	s, _ := storetest.New(t, &holdfast.Options{MaxPayloadBytes: 64, MaxPayloadDepth: 2})
-	i, err := s.OpenImport(t.Context(), "mail", holdfast.NewImportToken())
+	i, err := filestore.Of(s).OpenImport(t.Context(), "mail", filestore.NewImportToken())
 	mustDo(t, err)
-	change := func(f func(m *holdfast.Imported)) holdfast.Imported {
-		m := storetest.ImportedMessage("m", holdfast.ImportedPending)
+	change := func(f func(m *filestore.Imported)) filestore.Imported {
+		m := storetest.ImportedMessage("m", filestore.ImportedPending)
 		f(&m)
 		return m
 	}
 	for name, c := range map[string]struct {
-		m   holdfast.Imported
+		m   filestore.Imported
 		err error
 	}{
-		"no ID":             {change(func(m *holdfast.Imported) { m.ID = "" }), queue.ErrInvalidName},
-		"a bad ID":          {change(func(m *holdfast.Imported) { m.ID = "a/b" }), queue.ErrInvalidName},
-		"invalid JSON":      {change(func(m *holdfast.Imported) { m.Payload = []byte("{") }), queue.ErrInvalidPayload},
-		"too deep":          {change(func(m *holdfast.Imported) { m.Payload = []byte("[[[1]]]") }), queue.ErrInvalidPayload},
-		"too large":         {change(func(m *holdfast.Imported) { m.Payload = []byte(`"` + strings.Repeat("x", 64) + `"`) }), queue.ErrTooLarge},
-		"no state":          {change(func(m *holdfast.Imported) { m.State = 3 }), queue.ErrInvalid},
-		"a negative state":  {change(func(m *holdfast.Imported) { m.State = -1 }), queue.ErrInvalid},
-		"before 1970":       {change(func(m *holdfast.Imported) { m.Time = time.UnixMilli(-1) }), queue.ErrInvalid},
-		"after 9999":        {change(func(m *holdfast.Imported) { m.Time = time.UnixMilli(core.MaxMillis + 1) }), queue.ErrInvalid},
-		"twice in one call": {storetest.ImportedMessage("first", holdfast.ImportedPending), queue.ErrInvalid},
+		"no ID":             {change(func(m *filestore.Imported) { m.ID = "" }), queue.ErrInvalidName},
+		"a bad ID":          {change(func(m *filestore.Imported) { m.ID = "a/b" }), queue.ErrInvalidName},
+		"invalid JSON":      {change(func(m *filestore.Imported) { m.Payload = []byte("{") }), queue.ErrInvalidPayload},
+		"too deep":          {change(func(m *filestore.Imported) { m.Payload = []byte("[[[1]]]") }), queue.ErrInvalidPayload},
+		"too large":         {change(func(m *filestore.Imported) { m.Payload = []byte(`"` + strings.Repeat("x", 64) + `"`) }), queue.ErrTooLarge},
+		"no state":          {change(func(m *filestore.Imported) { m.State = 3 }), queue.ErrInvalid},
+		"a negative state":  {change(func(m *filestore.Imported) { m.State = -1 }), queue.ErrInvalid},
+		"before 1970":       {change(func(m *filestore.Imported) { m.Time = time.UnixMilli(-1) }), queue.ErrInvalid},
+		"after 9999":        {change(func(m *filestore.Imported) { m.Time = time.UnixMilli(core.MaxMillis + 1) }), queue.ErrInvalid},
+		"twice in one call": {storetest.ImportedMessage("first", filestore.ImportedPending), queue.ErrInvalid},
 	} {
-		n, err := i.Add(t.Context(), storetest.ImportedMessage("first", holdfast.ImportedPending), storetest.ImportedMessage("first", holdfast.ImportedClaimed), c.m)
+		n, err := i.Add(t.Context(), storetest.ImportedMessage("first", filestore.ImportedPending), storetest.ImportedMessage("first", filestore.ImportedClaimed), c.m)
 		var batch *queue.BatchError
 		if n != 0 || !errors.Is(err, c.err) || !errors.As(err, &batch) || len(batch.Refused) != 1 || batch.Refused[0].Index != 2 {
 			t.Errorf("%s: added %d, %v", name, n, err)
@@ -151,7 +152,7 @@ func TestImportValidation(t *testing.T) {
 	}
 	// The limits are inclusive, and the caller may reuse its payload.
 	payload := []byte(`"` + strings.Repeat("x", 62) + `"`)
-	n, err := i.Add(t.Context(), change(func(m *holdfast.Imported) { m.Payload, m.Time = payload, time.UnixMilli(0) }), holdfast.Imported{ID: "now", Payload: []byte("1")})
+	n, err := i.Add(t.Context(), change(func(m *filestore.Imported) { m.Payload, m.Time = payload, time.UnixMilli(0) }), filestore.Imported{ID: "now", Payload: []byte("1")})
 	if n != 2 || err != nil {
 		t.Errorf("added %d, %v", n, err)
 	}
@@ -167,7 +168,7 @@ func TestImportValidation(t *testing.T) {
 		t.Errorf("shown %+v, %v", e, err)
 	}
 	mustDo(t, i.Abandon(t.Context()), i.Abandon(t.Context()))
-	if err := i.Close(t.Context()); !errors.Is(err, holdfast.ErrNotImporting) || i.Closed() {
+	if err := i.Close(t.Context()); !errors.Is(err, core.ErrNotImporting) || i.Closed() {
 		t.Errorf("close of an abandoned one: %v, closed %v", err, i.Closed())
 	}
 }
@@ -176,23 +177,23 @@ func TestImportValidation(t *testing.T) {
 func TestImportInAGroup(t *testing.T) {
 	d, s, _ := wrappedSimStore(t)
 	x := storetest.NamedToken("import")
-	storetest.MustImport(t, s, "mail", x, storetest.ImportedMessage("a", holdfast.ImportedPending))
+	storetest.MustImport(t, s, "mail", x, storetest.ImportedMessage("a", filestore.ImportedPending))
 	commits := storetest.Inside(s).Session.Stats.Commits.Load()
 	var added int
 	errs := storetest.InOneBatch(t, d, s,
 		func() error { return second(s.Enqueue(t.Context(), "mail", small("z"))) },
 		func() error { return second(s.Enqueue(t.Context(), "news", small("z"))) },
 		func() (err error) {
-			added, err = s.ImportWith(x).Add(t.Context(), storetest.ImportedMessage("a", holdfast.ImportedPending), storetest.ImportedMessage("b", holdfast.ImportedFailed))
+			added, err = s.ImportWith(x).Add(t.Context(), storetest.ImportedMessage("a", filestore.ImportedPending), storetest.ImportedMessage("b", filestore.ImportedFailed))
 			return err
 		},
 		func() error { return s.ImportWith(x).Close(t.Context()) },
 		func() error { return second(s.Enqueue(t.Context(), "mail", small("late"))) },
 		func() error {
-			return second(s.ImportWith(x).Add(t.Context(), storetest.ImportedMessage("c", holdfast.ImportedFailed)))
+			return second(s.ImportWith(x).Add(t.Context(), storetest.ImportedMessage("c", filestore.ImportedFailed)))
 		},
 	)
-	for i, want := range []error{holdfast.ErrImporting, nil, nil, nil, nil, holdfast.ErrNotImporting} {
+	for i, want := range []error{queue.ErrImporting, nil, nil, nil, nil, core.ErrNotImporting} {
 		if !errors.Is(errs[i], want) || want == nil && errs[i] != nil {
 			t.Errorf("call %d: %v, want %v", i, errs[i], want)
 		}
@@ -222,7 +223,7 @@ func TestWaitForAnImport(t *testing.T) {
 		due := sc.due(ctx)
 		all := []<-chan error{waits["all"], waits["queue"], waits["aside"], waits["message"], due}
 		sc.parked(t, all...)
-		mustDo(t, second(i.Add(ctx, storetest.ImportedMessage("a", holdfast.ImportedPending))))
+		mustDo(t, second(i.Add(ctx, storetest.ImportedMessage("a", filestore.ImportedPending))))
 		sc.parked(t, all...)
 		mustDo(t, i.Close(ctx))
 		sc.over(t, due, waits["message"])
@@ -234,21 +235,21 @@ func TestWaitForAnImport(t *testing.T) {
 
 // On a full disk Add fails, but Close and Abandon can use the reserve.
 func TestImportOnAFullDisk(t *testing.T) {
-	for name, end := range map[string]func(t *testing.T, i *holdfast.Import) error{
-		"close":   func(t *testing.T, i *holdfast.Import) error { return i.Close(t.Context()) },
-		"abandon": func(t *testing.T, i *holdfast.Import) error { return i.Abandon(t.Context()) },
+	for name, end := range map[string]func(t *testing.T, i filestore.Import) error{
+		"close":   func(t *testing.T, i filestore.Import) error { return i.Close(t.Context()) },
+		"abandon": func(t *testing.T, i filestore.Import) error { return i.Abandon(t.Context()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := storetest.NewFullStore(t, holdfast.Options{MinFreeBytes: -1})
-			i := storetest.MustImport(t, f.Store, "in", storetest.NamedToken("import"), storetest.ImportedMessage("a", holdfast.ImportedPending), storetest.ImportedMessage("b", holdfast.ImportedFailed))
+			i := storetest.MustImport(t, f.Store, "in", storetest.NamedToken("import"), storetest.ImportedMessage("a", filestore.ImportedPending), storetest.ImportedMessage("b", filestore.ImportedFailed))
 			f.Disk.SetFree(0)
-			if n, err := i.Add(t.Context(), storetest.ImportedMessage("c", holdfast.ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) || !errors.Is(err, syscall.ENOSPC) {
+			if n, err := i.Add(t.Context(), storetest.ImportedMessage("c", filestore.ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) || !errors.Is(err, syscall.ENOSPC) {
 				t.Errorf("added %d, %v", n, err)
 			}
 			if !f.HasReserve() {
 				t.Error("Add used the reserve")
 			}
-			again, err := f.OpenImport(t.Context(), "in", i.Token()) // needs no space
+			again, err := filestore.Of(f).OpenImport(t.Context(), "in", i.Token()) // needs no space
 			mustDo(t, err)
 			i = again
 			mustDo(t, end(t, i))
@@ -267,7 +268,7 @@ func TestImportBelowMinFreeBytes(t *testing.T) {
 	i := storetest.MustImport(t, f.Store, "in", storetest.NamedToken("import"))
 	f.Disk.SetFree(1<<20 - 1)
 	f.W.Arm(faultfs.Plan{})
-	if n, err := i.Add(t.Context(), storetest.ImportedMessage("c", holdfast.ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) {
+	if n, err := i.Add(t.Context(), storetest.ImportedMessage("c", filestore.ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) {
 		t.Errorf("added %d, %v", n, err)
 	}
 	if n := f.W.Count(storetest.WriteOps...); n != 0 {
@@ -283,13 +284,13 @@ func TestAbandonLargeImport(t *testing.T) {
 	s, dir := storetest.New(t, nil)
 	mustEnqueue(t, s, "mail", small("failed"), small("0"), small("1"))
 	mustDo(t, second(s.Fail(t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{})))
-	messages := []holdfast.Imported{storetest.ImportedMessage("0", holdfast.ImportedClaimed)} // blocks the older message
+	messages := []filestore.Imported{storetest.ImportedMessage("0", filestore.ImportedClaimed)} // blocks the older message
 	for n := range 1200 {
-		messages = append(messages, storetest.ImportedMessage(fmt.Sprint("e", n/3), holdfast.ImportedState(n%3)))
+		messages = append(messages, storetest.ImportedMessage(fmt.Sprint("e", n/3), filestore.ImportedState(n%3)))
 	}
 	i := storetest.MustImport(t, s, "mail", storetest.NamedToken("import"), messages...)
 	intact, _, _ := restoredCopy(t, s)
-	resumed, err := intact.OpenImport(t.Context(), "mail", i.Token())
+	resumed, err := filestore.Of(intact).OpenImport(t.Context(), "mail", i.Token())
 	mustDo(t, err)
 	disktest.EditRecord(t, filepath.Join(dir, disk.NamespaceDir), "queue mail", func(q *core.Queue) { q.Removal = "import" })
 	interrupted, _, _ := restoredCopy(t, s)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -133,12 +134,12 @@ func TestLockWaitIsShared(t *testing.T) {
 	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
 		t.Errorf("while %d callers wait: %s", callers+1, got)
 	}
-	before := w.Stats()
+	before := filestore.Of(w).Stats()
 	w.lock.Unlock(t)
 	wg.Wait()
 	mustDo(t, <-first)
-	got := minus(w.Stats(), before)
-	if got.Calls != callers+1 || got.Rounds != 1 || got.LargestRound != callers+1 || got.Commits != 1 || w.Stats().LockWaits != 1 {
+	got := minus(filestore.Of(w).Stats(), before)
+	if got.Calls != callers+1 || got.Rounds != 1 || got.LargestRound != callers+1 || got.Commits != 1 || filestore.Of(w).Stats().LockWaits != 1 {
 		t.Errorf("got %+v, want one lock wait and one commit for %d calls", got, callers+1)
 	}
 }
@@ -264,14 +265,14 @@ func TestLockFileTooLong(t *testing.T) {
 	defer s.Close()
 	lock := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
 	mustDo(t, os.WriteFile(lock, []byte(disk.BlankRecord+" "), 0o600))
-	var corrupt *holdfast.CorruptError
+	var corrupt *queue.CorruptError
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); !errors.As(err, &corrupt) || corrupt.File != disk.LockFile {
 		t.Errorf("enqueue: %v", err)
 	}
-	if _, err := s.Recover(t.Context()); !errors.Is(err, holdfast.ErrCorrupt) {
+	if _, err := s.Recover(t.Context()); !errors.Is(err, queue.ErrCorrupt) {
 		t.Errorf("recover: %v", err)
 	}
-	r, err := holdfast.VerifyDir(t.Context(), dir, nil, holdfast.VerifyOptions{})
+	r, err := filestore.VerifyDir(t.Context(), dir, nil, filestore.VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || r.Faults[0].Code != "lock" {
 		t.Errorf("verify: %+v, %v", r, err)
 	}

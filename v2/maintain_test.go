@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -247,7 +248,7 @@ func TestDrainWithResultsOnAFullDisk(t *testing.T) {
 			if refused++; refused > 1 {
 				clock.Wall = clock.Wall.Add(time.Minute)
 			}
-			cleanup := errors.Join(second(s.Reap(ctx, queue.ReapOptions{})), second(s.Collect(ctx, holdfast.CollectOptions{})))
+			cleanup := errors.Join(second(s.Reap(ctx, queue.ReapOptions{})), second(filestore.Of(s).Collect(ctx, filestore.CollectOptions{})))
 			if !errors.Is(err, queue.ErrFull) || refused > 5 {
 				t.Errorf("results of %d bytes: stuck with %d left: %v; reap and collect: %v", size, n, err, cleanup)
 				break

@@ -55,7 +55,7 @@ func TestOpenDuringCreate(t *testing.T) {
 						s.Close()
 						break
 					}
-					if !errors.Is(err, holdfast.ErrNoStore) || last {
+					if !errors.Is(err, queue.ErrNoStore) || last {
 						t.Errorf("Open during Create: %v", err)
 						break
 					}
@@ -90,35 +90,35 @@ func TestReplacedWhileOpen(t *testing.T) {
 		do          func(t *testing.T, dir string)
 		want        error
 	}{
-		{"the root was moved", "store", func(t *testing.T, dir string) { mustDo(t, os.Rename(dir, dir+"-moved")) }, holdfast.ErrReplaced},
+		{"the root was moved", "store", func(t *testing.T, dir string) { mustDo(t, os.Rename(dir, dir+"-moved")) }, queue.ErrReplaced},
 		{"the root was swapped", "store", func(t *testing.T, dir string) {
 			otherDir := other(t, dir)
 			mustDo(t, os.Rename(dir, dir+"-moved"), os.Rename(otherDir, dir))
-		}, holdfast.ErrReplaced},
+		}, queue.ErrReplaced},
 		{"the root is another directory", "store", func(t *testing.T, dir string) {
 			mustDo(t, os.Rename(dir, dir+"-moved"), os.Mkdir(dir, 0o700))
-		}, holdfast.ErrReplaced},
+		}, queue.ErrReplaced},
 		{"the root became a symlink to another", "store", func(t *testing.T, dir string) {
 			mustDo(t, os.Rename(dir, dir+"-moved"), os.Symlink(other(t, dir), dir))
-		}, holdfast.ErrReplaced},
-		{"the namespace was swapped", disk.NamespaceDir, swap(""), holdfast.ErrReplaced},
+		}, queue.ErrReplaced},
+		{"the namespace was swapped", disk.NamespaceDir, swap(""), queue.ErrReplaced},
 		{"the namespace is gone", disk.NamespaceDir, func(t *testing.T, dir string) {
 			mustDo(t, os.Rename(filepath.Join(dir, disk.NamespaceDir), dir+"-away"))
-		}, holdfast.ErrReplaced},
-		{"the lock was swapped", disk.LockFile, swap(disk.LockFile), holdfast.ErrReplaced},
+		}, queue.ErrReplaced},
+		{"the lock was swapped", disk.LockFile, swap(disk.LockFile), queue.ErrReplaced},
 		{"the lock is gone", disk.LockFile, func(t *testing.T, dir string) {
 			mustDo(t, os.Remove(filepath.Join(dir, disk.NamespaceDir, disk.LockFile)))
-		}, holdfast.ErrReplaced},
+		}, queue.ErrReplaced},
 		{"the lock was recreated", disk.LockFile, func(t *testing.T, dir string) {
 			path := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
 			mustDo(t, os.Remove(path), os.WriteFile(path, []byte(disk.BlankRecord), 0o600))
-		}, holdfast.ErrReplaced},
-		{"the format was swapped", disk.FormatFile, swap(disk.FormatFile), holdfast.ErrReplaced},
-		{"objects/ was swapped", disk.ObjectsDir, swap(disk.ObjectsDir), holdfast.ErrReplaced},
-		{"the state is another store's", disk.StateFile, swap(disk.StateFile), holdfast.ErrCorrupt},
+		}, queue.ErrReplaced},
+		{"the format was swapped", disk.FormatFile, swap(disk.FormatFile), queue.ErrReplaced},
+		{"objects/ was swapped", disk.ObjectsDir, swap(disk.ObjectsDir), queue.ErrReplaced},
+		{"the state is another store's", disk.StateFile, swap(disk.StateFile), queue.ErrCorrupt},
 		{"the state is gone", disk.StateFile, func(t *testing.T, dir string) {
 			mustDo(t, os.Remove(filepath.Join(dir, disk.NamespaceDir, disk.StateFile)))
-		}, holdfast.ErrCorrupt},
+		}, queue.ErrCorrupt},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "store")
@@ -191,7 +191,7 @@ func TestChangedStateIsDetected(t *testing.T) {
 			mustDo(t, os.Truncate(path, 300))
 		}, func(t *testing.T, s *holdfast.Store) {
 			_, err := s.Status(t.Context(), queue.StatusOptions{})
-			storetest.WantError(t, "status", err, holdfast.ErrCorrupt, disk.StateFile)
+			storetest.WantError(t, "status", err, queue.ErrCorrupt, disk.StateFile)
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -290,7 +290,7 @@ func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo 
 			case err == nil:
 				t.Errorf("%s on %s: no error", w.name, otherDir)
 				s.Close()
-			case opens && otherDir == "an empty root" && errors.Is(err, holdfast.ErrNoStore):
+			case opens && otherDir == "an empty root" && errors.Is(err, queue.ErrNoStore):
 			case !errors.Is(err, holdfast.ErrFilesystem), errno != nil && !errors.Is(err, errno):
 				t.Errorf("%s on %s: %v; want %v and %v", w.name, otherDir, err, holdfast.ErrFilesystem, errno)
 			}

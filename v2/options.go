@@ -5,16 +5,7 @@ package holdfast
 import (
 	"time"
 
-	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/seam"
-)
-
-// Defaults of Options.
-const (
-	DefaultMaxPayloadBytes = rules.DefaultMaxPayloadBytes
-	DefaultMaxPayloadDepth = rules.DefaultMaxPayloadDepth
-	DefaultMinFreeBytes    = 8 << 20
 )
 
 // Options configures a store handle. Nil and the zero value select the
@@ -35,15 +26,15 @@ type Options struct {
 
 	// AllowUnsafeRoot accepts a directory that belongs to another user or that
 	// others can write. New files have mode 0600, which may lock that user out.
-	// Zero: such a directory is ErrUnsafe. OpenReadOnly checks only the mode.
+	// Zero: such a directory is queue.ErrUnsafe. OpenReadOnly checks only the mode.
 	AllowUnsafeRoot bool
 
-	// OnDeadOwner set to AutoRecover gives consent to recover after a process
-	// died inside a commit. It applies to this handle whatever the store's
-	// Settings say, and lets OpenOrCreate finish an interrupted creation. Create
-	// also saves it in Settings, for every program; Open never changes them.
-	// Zero or Stop: recover only if Settings consent. OpenReadOnly never recovers.
-	OnDeadOwner OnDeadOwner
+	// OnDeadOwner set to [AutoRecover] gives consent to recover after a process
+	// died inside a commit. It applies to this handle, and lets OpenOrCreate
+	// finish an interrupted creation. Create also saves it in the store, for every
+	// program; afterwards only "holdfast set" changes that. Empty or [Stop]: recover
+	// only if the store has such consent. OpenReadOnly never recovers.
+	OnDeadOwner string
 
 	// ReadLockTimeout applies to OpenReadOnly. A read that has waited this long for
 	// the lock returns the last committed state, marked as unconfirmed. Further
@@ -54,19 +45,12 @@ type Options struct {
 	seam seam.Options // set only by tests
 }
 
-// OnDeadOwner says what a process does when the last owner of the transfer lock
-// died inside a commit. It is a string: "stop" or "recover".
-type OnDeadOwner = disk.OnDeadOwner
-
+// Values of Options.OnDeadOwner.
 const (
 	// Stop returns ErrStaleLock until an operator calls Recover.
-	Stop = disk.Stop
+	Stop = "stop"
 
 	// AutoRecover recovers and continues. The kernel's release of the lock is the
 	// proof that the owner is dead.
-	AutoRecover = disk.AutoRecover
+	AutoRecover = "recover"
 )
-
-// Settings are kept in the store, so that every process agrees on them. The
-// only field is OnDeadOwner.
-type Settings = disk.Settings

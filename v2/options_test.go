@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -86,7 +87,7 @@ func TestOptions(t *testing.T) {
 			mustDo(t, err)
 			defer other.Close()
 			pendingAre(1)(t, other)
-			set, err := other.Settings(t.Context())
+			set, err := filestore.Of(other).Settings(t.Context())
 			want := holdfast.Stop
 			if c.o != nil && c.o.OnDeadOwner != "" {
 				want = c.o.OnDeadOwner

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -26,18 +27,18 @@ import (
 func TestWritesHoldExclusiveLock(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		set  holdfast.Settings
+		set  filestore.Settings
 		dead bool // an owner has died
 		do   func(t *testing.T, s *holdfast.Store) error
 	}{
-		{"enqueue", holdfast.Settings{OnDeadOwner: holdfast.Stop}, false, func(t *testing.T, s *holdfast.Store) error { return second(s.Enqueue(t.Context(), "mail", small("a"))) }},
-		{"read with AutoRecover", holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}, true, func(t *testing.T, s *holdfast.Store) error {
+		{"enqueue", filestore.Settings{OnDeadOwner: holdfast.Stop}, false, func(t *testing.T, s *holdfast.Store) error { return second(s.Enqueue(t.Context(), "mail", small("a"))) }},
+		{"read with AutoRecover", filestore.Settings{OnDeadOwner: holdfast.AutoRecover}, true, func(t *testing.T, s *holdfast.Store) error {
 			return second(s.Status(t.Context(), queue.StatusOptions{}))
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			d, s, w := wrappedSimStore(t)
-			mustDo(t, s.Set(t.Context(), tt.set))
+			mustDo(t, filestore.Of(s).Set(t.Context(), tt.set))
 			if tt.dead {
 				storetest.SetDeadOwner(d)
 			}
@@ -160,7 +161,7 @@ func TestUncertainRecovery(t *testing.T) {
 	other, err := holdfast.Open(t.Context(), simDir, storetest.SimOptions(d.Process()))
 	mustDo(t, err)
 	defer other.Close()
-	st, err := other.Inspect(t.Context(), holdfast.InspectOptions{})
+	st, err := filestore.Of(other).Inspect(t.Context(), filestore.InspectOptions{})
 	if err != nil || st.Owner == nil || st.Owner.Token != dead.Token || !st.Owner.Uncertain {
 		t.Errorf("another process sees %+v, %v; want the dead owner's record, uncertain", st.Owner, err)
 	}
@@ -207,7 +208,7 @@ func TestOwnerRecordRequiresRecovery(t *testing.T) {
 		"zeros":                      strings.Repeat("\x00", disk.RecordSize),
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, consent := range []holdfast.OnDeadOwner{holdfast.Stop, holdfast.AutoRecover} {
+			for _, consent := range []string{holdfast.Stop, holdfast.AutoRecover} {
 				s, dir := storetest.New(t, &holdfast.Options{OnDeadOwner: consent})
 				ctx := t.Context()
 				mustDo(t, second(s.Enqueue(ctx, "mail", small("before"))))
@@ -221,7 +222,7 @@ func TestOwnerRecordRequiresRecovery(t *testing.T) {
 					}
 				}
 				// With AutoRecover, this read performs the recovery.
-				if st, err := s.Inspect(ctx, holdfast.InspectOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
+				if st, err := filestore.Of(s).Inspect(ctx, filestore.InspectOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
 					t.Fatalf("status: %+v %v", st, err)
 				}
 				mustDo(t, second(s.Enqueue(ctx, "mail", small("after"))))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
@@ -105,7 +106,7 @@ func (s *Store) unlockedView(h *disk.Handles) (*view, error) {
 		return nil, err
 	}
 	if c.State.Store != s.id {
-		return nil, fmt.Errorf("%s now holds a different store from the one that was opened: %w", s.dir, ErrReplaced)
+		return nil, fmt.Errorf("%s now holds a different store from the one that was opened: %w", s.dir, queue.ErrReplaced)
 	}
 	return &view{base: c.State, handles: h, unlocked: true, owner: disk.PeekOwner(h)}, nil
 }

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -26,7 +27,7 @@ var readCalls = []struct {
 	do   func(ctx context.Context, s *holdfast.Store) error
 }{
 	{"status", func(ctx context.Context, s *holdfast.Store) error {
-		return second(s.Inspect(ctx, holdfast.InspectOptions{Orphans: true}))
+		return second(filestore.Of(s).Inspect(ctx, filestore.InspectOptions{Orphans: true}))
 	}},
 	{"list", func(ctx context.Context, s *holdfast.Store) error {
 		return second(s.List(ctx, "mail", queue.ListOptions{}))
@@ -39,10 +40,10 @@ var readCalls = []struct {
 	{"show failed", func(ctx context.Context, s *holdfast.Store) error {
 		return second(s.LookupFailed(ctx, "a", queue.FailedFilter{}))
 	}},
-	{"settings", func(ctx context.Context, s *holdfast.Store) error { return second(s.Settings(ctx)) }},
-	{"imports", func(ctx context.Context, s *holdfast.Store) error { return second(s.Imports(ctx)) }},
+	{"settings", func(ctx context.Context, s *holdfast.Store) error { return second(filestore.Of(s).Settings(ctx)) }},
+	{"imports", func(ctx context.Context, s *holdfast.Store) error { return second(filestore.Of(s).Imports(ctx)) }},
 	{"verify", func(ctx context.Context, s *holdfast.Store) error {
-		return second(s.Verify(ctx, holdfast.VerifyOptions{}))
+		return second(filestore.Of(s).Verify(ctx, filestore.VerifyOptions{}))
 	}},
 }
 
@@ -80,13 +81,13 @@ var writeCalls = []struct {
 		return byname.Purge(ctx, s, "a", queue.PurgeOptions{})
 	}},
 	{"set", func(ctx context.Context, s *holdfast.Store) error {
-		return s.Set(ctx, holdfast.Settings{OnDeadOwner: holdfast.AutoRecover})
+		return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover})
 	}},
 	{"open an import", func(ctx context.Context, s *holdfast.Store) error {
-		return second(s.OpenImport(ctx, "mail", holdfast.NewImportToken()))
+		return second(filestore.Of(s).OpenImport(ctx, "mail", filestore.NewImportToken()))
 	}},
 	{"import", func(ctx context.Context, s *holdfast.Store) error {
-		return second(s.ImportWith(disk.Token{1}).Add(ctx, storetest.ImportedMessage("z", holdfast.ImportedPending)))
+		return second(s.ImportWith(disk.Token{1}).Add(ctx, storetest.ImportedMessage("z", filestore.ImportedPending)))
 	}},
 	{"close an import", func(ctx context.Context, s *holdfast.Store) error {
 		return s.ImportWith(disk.Token{1}).Close(ctx)
@@ -116,7 +117,7 @@ func TestReadsChangeNothing(t *testing.T) {
 		}
 		if name == "OpenReadOnly" {
 			for _, write := range writeCalls {
-				storetest.WantError(t, write.name, write.do(t.Context(), s), holdfast.ErrReadOnly, "")
+				storetest.WantError(t, write.name, write.do(t.Context(), s), queue.ErrReadOnly, "")
 			}
 		}
 		mustDo(t, s.Close())
@@ -203,7 +204,7 @@ func TestUnlockedReadAfterTimeout(t *testing.T) {
 		if signed {
 			mustDo(t, held.Sign(owner))
 		}
-		st, err := reader.Inspect(t.Context(), holdfast.InspectOptions{Queues: []string{"mail"}})
+		st, err := filestore.Of(reader).Inspect(t.Context(), filestore.InspectOptions{Queues: []string{"mail"}})
 		if err != nil || st.Confirmed || st.Complete() || st.Queues["mail"].Counters.Completed != 1 {
 			t.Errorf("status during a commit: %+v, %v", st, err)
 		}
@@ -215,7 +216,7 @@ func TestUnlockedReadAfterTimeout(t *testing.T) {
 		if err != nil || page.Confirmed {
 			t.Errorf("list during a commit: %+v, %v", page, err)
 		}
-		r, err := reader.Verify(t.Context(), holdfast.VerifyOptions{})
+		r, err := filestore.Of(reader).Verify(t.Context(), filestore.VerifyOptions{})
 		if err != nil || r.Confirmed || !r.OK {
 			t.Errorf("verify during a commit: %+v, %v", r, err)
 		}
@@ -255,7 +256,7 @@ func TestReadWithDeadOwner(t *testing.T) {
 		{"an unreadable record", strings.Repeat("x", disk.RecordSize), holdfast.Owner{}},
 		{"half a record", string(disk.EncodeOwner(dead)[:100]) + strings.Repeat(" ", disk.RecordSize-101) + "\n", holdfast.Owner{}},
 	} {
-		for _, on := range []holdfast.OnDeadOwner{holdfast.Stop, holdfast.AutoRecover} {
+		for _, on := range []string{holdfast.Stop, holdfast.AutoRecover} {
 			t.Run(c.name+", "+string(on), func(t *testing.T) {
 				d, s := storetest.SimStore(t, &holdfast.Options{OnDeadOwner: on})
 				mustEnqueue(t, s, "mail", small("b"))
@@ -270,7 +271,7 @@ func TestReadWithDeadOwner(t *testing.T) {
 					stores = append(stores, s)
 				}
 				for _, s := range stores {
-					st, err := s.Inspect(t.Context(), holdfast.InspectOptions{})
+					st, err := filestore.Of(s).Inspect(t.Context(), filestore.InspectOptions{})
 					if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != c.want || st.Queues["mail"].Counters.Completed != 1 {
 						t.Errorf("status: %+v, %v", st, err)
 					}
@@ -295,7 +296,7 @@ func TestReadWithDeadOwner(t *testing.T) {
 					t.Errorf("changed:\n%s\nwas\n%s", d.Tree(), before)
 				}
 				if on == holdfast.AutoRecover {
-					st, err := s.Inspect(t.Context(), holdfast.InspectOptions{})
+					st, err := filestore.Of(s).Inspect(t.Context(), filestore.InspectOptions{})
 					if err != nil || !st.Complete() || st.Owner != nil {
 						t.Errorf("status with consent: %+v, %v", st, err)
 					}

@@ -6,13 +6,24 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Recovery reports what Recover found and did.
-type Recovery struct {
+// An Owner identifies a writer that took the store's transfer lock.
+type Owner = struct {
+	Token     string    `json:"token"` // empty: the record could not be read
+	PID       int       `json:"pid"`   // informational; never used to decide liveness
+	Host      string    `json:"host"`
+	Boot      string    `json:"boot"` // boot id; empty: unknown
+	Since     time.Time `json:"since"`
+	Uncertain bool      `json:"uncertain"` // the writer recorded an uncertain commit
+}
+
+// Recovery reports what [Store.Recover] found and did.
+type Recovery = struct {
 	Owner        *Owner // whose unfinished work was found; nil: there was none
 	Revision     uint64 // the store's revision afterwards
 	TempsRemoved int    // leftover temporary files that were removed
@@ -40,7 +51,7 @@ func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 
 // Resolve reports whether the uncertain commit u happened, recovering from it
 // first if necessary. It returns ErrStaleLock if another owner's record is in
-// the lock, and ErrUnresolved after more than 64 later recoveries.
+// the lock, and queue.ErrUnresolved after more than 64 later recoveries.
 func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
 	if u == nil {
 		return false, fmt.Errorf("no commit to resolve: %w", queue.ErrInvalid)
@@ -53,7 +64,7 @@ func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed
 	err = s.submit(ctx, &call{writes: true, apply: func(v *view) error {
 		committed, ok = v.base.Happened(commit, u.Revision)
 		if !ok {
-			return fmt.Errorf("revision %d is too old to resolve: %w", u.Revision, ErrUnresolved)
+			return fmt.Errorf("revision %d is too old to resolve: %w", u.Revision, queue.ErrUnresolved)
 		}
 		return nil
 	}})

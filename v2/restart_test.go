@@ -19,6 +19,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -117,7 +118,7 @@ func TestExampleProgramSurvivesKills(t *testing.T) {
 	if failed := status.Queues["mail"].Failed; len(unsent) > 0 || failed > 0 {
 		t.Errorf("%d failed; never sent: %v", failed, unsent)
 	}
-	report, err := store.Verify(ctx, holdfast.VerifyOptions{})
+	report, err := filestore.Of(store).Verify(ctx, filestore.VerifyOptions{})
 	if err != nil || !report.OK {
 		t.Errorf("Verify = %+v, %v", report, err)
 	}

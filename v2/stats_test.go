@@ -9,14 +9,15 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
 )
 
-func minus(s, before holdfast.Stats) holdfast.Stats {
-	return holdfast.Stats{
+func minus(s, before filestore.Stats) filestore.Stats {
+	return filestore.Stats{
 		Calls: s.Calls - before.Calls, Rounds: s.Rounds - before.Rounds, LargestRound: s.LargestRound,
 		Commits: s.Commits - before.Commits, Retries: s.Retries - before.Retries, Uncertain: s.Uncertain - before.Uncertain,
 		LockWaits: s.LockWaits - before.LockWaits, Parses: s.Parses - before.Parses, Syncs: s.Syncs - before.Syncs,
@@ -30,7 +31,7 @@ func TestStats(t *testing.T) {
 	s, w := storetest.Counted(t)
 	ctx := t.Context()
 	var d queue.Delivery
-	revision := s.Stats().LastRevision
+	revision := filestore.Of(s).Stats().LastRevision
 	for _, step := range []struct {
 		name     string
 		do       func() error
@@ -56,15 +57,15 @@ func TestStats(t *testing.T) {
 		}, 0, 0, 0},
 	} {
 		t.Run(step.name, func(t *testing.T) {
-			before := s.Stats()
+			before := filestore.Of(s).Stats()
 			w.Arm(faultfs.Plan{})
 			mustDo(t, step.do())
-			got := minus(s.Stats(), before)
+			got := minus(filestore.Of(s).Stats(), before)
 			revision += step.commits
 			if (got.Syncs > 0) != (step.commits > 0) {
 				t.Errorf("%d syncs for %d commits", got.Syncs, step.commits)
 			}
-			want := holdfast.Stats{
+			want := filestore.Stats{
 				Calls: 1, Rounds: 1, LargestRound: 1, Commits: step.commits, Syncs: uint64(w.Syncs()), ObjectsMade: step.made,
 				LastRevision: got.LastRevision, BytesWritten: got.BytesWritten,
 			}
@@ -80,8 +81,8 @@ func TestStats(t *testing.T) {
 		})
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{})
-	if err != nil || s.Stats().LastRevision != st.Revision {
-		t.Errorf("last revision %d, the store's is %d, %v", s.Stats().LastRevision, st.Revision, err)
+	if err != nil || filestore.Of(s).Stats().LastRevision != st.Revision {
+		t.Errorf("last revision %d, the store's is %d, %v", filestore.Of(s).Stats().LastRevision, st.Revision, err)
 	}
 }
 
@@ -96,21 +97,21 @@ func TestStatsOfFailedCommits(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		match func(fsguard.Op, string) bool
-		want  holdfast.Stats
+		want  filestore.Stats
 	}{
-		{"before the commit point", storetest.IsCommitPoint, holdfast.Stats{Calls: 2, Rounds: 2, Commits: 1, Parses: 1}},
-		{"after the commit point", storetest.LastSync(), holdfast.Stats{Calls: 2, Rounds: 2, Commits: 2, Uncertain: 1, Parses: 1}},
+		{"before the commit point", storetest.IsCommitPoint, filestore.Stats{Calls: 2, Rounds: 2, Commits: 1, Parses: 1}},
+		{"after the commit point", storetest.LastSync(), filestore.Stats{Calls: 2, Rounds: 2, Commits: 2, Uncertain: 1, Parses: 1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			before := s.Stats()
+			before := filestore.Of(s).Stats()
 			w.Arm(faultfs.FailMatching(c.match, syscall.EIO, 1))
 			if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte("1")}); !errors.Is(err, syscall.EIO) {
 				t.Fatalf("got %v, want EIO", err)
 			}
 			w.Arm(faultfs.Plan{})
 			mustEnqueue(t, s, "mail", queue.Message{Payload: []byte("2")})
-			got := minus(s.Stats(), before)
-			got = holdfast.Stats{Calls: got.Calls, Rounds: got.Rounds, Commits: got.Commits, Uncertain: got.Uncertain, Parses: got.Parses}
+			got := minus(filestore.Of(s).Stats(), before)
+			got = filestore.Stats{Calls: got.Calls, Rounds: got.Rounds, Commits: got.Commits, Uncertain: got.Uncertain, Parses: got.Parses}
 			if got != c.want {
 				t.Errorf("got  %+v\nwant %+v", got, c.want)
 			}
@@ -122,12 +123,12 @@ func TestStatsOfFailedCommits(t *testing.T) {
 func TestStatsOfRetries(t *testing.T) {
 	s, w := storetest.Counted(t)
 	mustEnqueue(t, s, "mail", small("a"))
-	before := s.Stats()
+	before := filestore.Of(s).Stats()
 	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpMkdir }, syscall.ENOSPC, 1))
 	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, queue.ErrFull) {
 		t.Fatalf("got %v, want ErrFull", err)
 	}
-	if got := minus(s.Stats(), before); got.Retries != 1 || got.Commits != 0 {
+	if got := minus(filestore.Of(s).Stats(), before); got.Retries != 1 || got.Commits != 0 {
 		t.Errorf("%d retries and %d commits, want 1 and 0", got.Retries, got.Commits)
 	}
 }

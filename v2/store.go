@@ -14,8 +14,10 @@ import (
 	"sync/atomic"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/groupcommit"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
@@ -26,10 +28,11 @@ import (
 // Store is an open store. All methods are safe for concurrent use; any number of
 // handles, in one process or many, may be open on one directory.
 //
-// It implements [queue.Store], which documents the queue methods. Each of them
-// may also return ErrStaleLock, ErrImporting, ErrCorrupt or a filesystem error.
+// It implements [queue.Store], whose rules apply to its methods. Each of them
+// may also return ErrStaleLock, queue.ErrImporting, queue.ErrCorrupt or a filesystem error.
 type Store struct {
 	*operations
+	link
 
 	dir      string
 	opts     Options
@@ -58,6 +61,7 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{dir: dir, readOnly: readOnly}
+	s.link = filestore.NewLink(admin{s})
 	if o != nil {
 		s.opts = *o
 	}
@@ -86,13 +90,13 @@ func (o *Options) fill() error {
 		return fmt.Errorf("MaxPayloadBytes or MaxPayloadDepth is negative: %w", queue.ErrInvalid)
 	}
 	if o.MaxPayloadBytes == 0 {
-		o.MaxPayloadBytes = DefaultMaxPayloadBytes
+		o.MaxPayloadBytes = rules.DefaultMaxPayloadBytes
 	}
 	if o.MaxPayloadDepth == 0 {
-		o.MaxPayloadDepth = DefaultMaxPayloadDepth
+		o.MaxPayloadDepth = rules.DefaultMaxPayloadDepth
 	}
 	if o.MinFreeBytes == 0 {
-		o.MinFreeBytes = DefaultMinFreeBytes
+		o.MinFreeBytes = filestore.DefaultMinFreeBytes
 	}
 	if o.OnDeadOwner == "" {
 		o.OnDeadOwner = Stop
@@ -112,12 +116,12 @@ func (o *Options) fill() error {
 	if o.seam.Holders == nil {
 		o.seam.Holders = &processHolders
 	}
-	return Settings{OnDeadOwner: o.OnDeadOwner}.Check()
+	return filestore.Settings{OnDeadOwner: o.OnDeadOwner}.Check()
 }
 
 // Open opens an existing store. An empty dir is the current directory. It
-// creates and repairs nothing. Errors include ErrNoStore, ErrInterruptedInit,
-// ErrInterruptedRestore, ErrUnsafe, ErrFilesystem, ErrVersion and ErrCorrupt.
+// creates and repairs nothing. Errors include queue.ErrNoStore, ErrInterruptedInit,
+// ErrInterruptedRestore, queue.ErrUnsafe, ErrFilesystem, queue.ErrVersion and queue.ErrCorrupt.
 //
 // A store that needs recovery opens too. Changes then return ErrStaleLock until
 // Recover, unless there is consent (Options.OnDeadOwner).
@@ -126,7 +130,7 @@ func Open(ctx context.Context, dir string, o *Options) (*Store, error) {
 }
 
 // OpenReadOnly opens a store for reading. It writes nothing and works on a
-// read-only mount. Changes return ErrReadOnly.
+// read-only mount. Changes return queue.ErrReadOnly.
 func OpenReadOnly(ctx context.Context, dir string, o *Options) (*Store, error) {
 	return open(ctx, dir, o, true)
 }
@@ -136,13 +140,13 @@ func OpenReadOnly(ctx context.Context, dir string, o *Options) (*Store, error) {
 // Options.OnDeadOwner is AutoRecover: then it calls ResumeCreate.
 func OpenOrCreate(ctx context.Context, dir string, o *Options) (*Store, error) {
 	s, err := Open(ctx, dir, o)
-	if errors.Is(err, ErrNoStore) {
+	if errors.Is(err, queue.ErrNoStore) {
 		s, err = Create(ctx, dir, o)
 	}
 	if errors.Is(err, ErrInterruptedInit) && o != nil && o.OnDeadOwner == AutoRecover {
 		s, err = ResumeCreate(ctx, dir, o)
 	}
-	if errors.Is(err, ErrExists) { // another process was first
+	if errors.Is(err, queue.ErrExists) { // another process was first
 		return Open(ctx, dir, o)
 	}
 	return s, err
@@ -182,14 +186,14 @@ func (s *Store) attach() error {
 
 // incomplete reports whether err may come from a store that is being created.
 func incomplete(err error) bool {
-	var corrupt *CorruptError
+	var corrupt *queue.CorruptError
 	if errors.As(err, &corrupt) {
 		return corrupt.Reason == "missing"
 	}
 	if errors.Is(err, ErrInterruptedRestore) {
 		return true
 	}
-	return errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrNoStore)
+	return errors.Is(err, fs.ErrNotExist) && !errors.Is(err, queue.ErrNoStore)
 }
 
 func (s *Store) now() core.Instant { return s.opts.seam.Clock.Now() }

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -25,9 +26,9 @@ func TestSyncBudget(t *testing.T) {
 	storetest.Inside(s).Session.Index.BufferBytes = 1 << 20 // TestSyncBudgetOfCompaction covers flushes
 	ctx := t.Context()
 	var d []queue.Delivery
-	imports, many := s.ImportWith(storetest.NamedToken("import")), make([]holdfast.Imported, 30)
+	imports, many := s.ImportWith(storetest.NamedToken("import")), make([]filestore.Imported, 30)
 	for i := range many {
-		many[i] = storetest.ImportedMessage(fmt.Sprint("v1-", i), holdfast.ImportedState(i%3))
+		many[i] = storetest.ImportedMessage(fmt.Sprint("v1-", i), filestore.ImportedState(i%3))
 	}
 	claim := func(n int) func() error {
 		return func() error {
@@ -91,20 +92,20 @@ func TestSyncBudget(t *testing.T) {
 		{"status", func() error { _, err := s.Status(ctx, queue.StatusOptions{}); return err }, nil},
 		{"empty claim", func() error { _, err := s.Claim(ctx, "other", queue.ClaimOptions{}); return err }, nil},
 		{"clear", func() error { _, err := s.Clear(ctx, "mail", queue.ClearOptions{}); return err }, one},
-		{"open an import", func() error { return second(s.OpenImport(ctx, "old", imports.Token())) }, one},
-		{"open it again", func() error { return second(s.OpenImport(ctx, "old", imports.Token())) }, nil},
+		{"open an import", func() error { return second(filestore.Of(s).OpenImport(ctx, "old", imports.Token())) }, one},
+		{"open it again", func() error { return second(filestore.Of(s).OpenImport(ctx, "old", imports.Token())) }, nil},
 		{"import a batch", func() error { return second(imports.Add(ctx, many...)) }, withObject},
 		{"import it again", func() error { return second(imports.Add(ctx, many...)) }, nil},
 		{"import some more", func() error {
-			return second(imports.Add(ctx, append(many[:9:9], storetest.ImportedMessage("last", holdfast.ImportedPending))...))
+			return second(imports.Add(ctx, append(many[:9:9], storetest.ImportedMessage("last", filestore.ImportedPending))...))
 		}, withObject},
 		{"refused by the import", func() error { s.Claim(ctx, "old", queue.ClaimOptions{}); return nil }, nil},
 		{"close the import", func() error { return imports.Close(ctx) }, one},
 		{"close it again", func() error { return imports.Close(ctx) }, nil},
-		{"open the closed one", func() error { return second(s.OpenImport(ctx, "old", imports.Token())) }, nil},
+		{"open the closed one", func() error { return second(filestore.Of(s).OpenImport(ctx, "old", imports.Token())) }, nil},
 		{"open another", func() error {
-			imports.SetToken(storetest.NamedToken("another import"))
-			return second(s.OpenImport(ctx, "old", imports.Token()))
+			holdfast.SetToken(imports, storetest.NamedToken("another import"))
+			return second(filestore.Of(s).OpenImport(ctx, "old", imports.Token()))
 		}, one},
 		{"abandon it", func() error { return imports.Abandon(ctx) }, one},
 		{"abandon it again", func() error { return imports.Abandon(ctx) }, nil},
@@ -170,7 +171,7 @@ func TestSyncBudgetOfCompaction(t *testing.T) {
 	s, _ := storetest.New(t, storetest.Options(seam.Options{FS: w, Index: storetest.AlwaysCompact}))
 	w.Arm(faultfs.Plan{})
 	storetest.WithSix(t, nil, s)
-	n := int(s.Stats().IndexObjects)
+	n := int(filestore.Of(s).Stats().IndexObjects)
 	if got, want := syncGroups(w), []int{4 + 2*n, 1}; n == 0 || !slices.Equal(got, want) {
 		t.Errorf("%d index objects: sync groups %v, want %v", n, got, want)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -34,7 +35,7 @@ func TestVerifyReadError(t *testing.T) {
 			w := faultfs.Wrap(d.Process(), faultfs.FailMatching(func(o fsguard.Op, path string) bool {
 				return o == op && strings.Contains(path, disk.ObjectsDir+"/")
 			}, errno, 0))
-			r, err := holdfast.VerifyDir(t.Context(), simDir, storetest.Options(seam.Options{FS: w}), holdfast.VerifyOptions{})
+			r, err := filestore.VerifyDir(t.Context(), simDir, storetest.Options(seam.Options{FS: w}), filestore.VerifyOptions{})
 			if !errors.Is(err, errno) || r.OK || len(r.Faults) > 0 {
 				t.Errorf("%v at %s: %+v, %v", errno, op, r, err)
 			}
@@ -45,7 +46,7 @@ func TestVerifyReadError(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := holdfast.VerifyDir(ctx, t.TempDir(), nil, holdfast.VerifyOptions{}); !errors.Is(err, context.Canceled) {
+	if _, err := filestore.VerifyDir(ctx, t.TempDir(), nil, filestore.VerifyOptions{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled context: %v", err)
 	}
 }
@@ -79,7 +80,7 @@ func TestVerifyCounts(t *testing.T) {
 	age := time.Unix(1_700_000_000, 0).UTC()
 	mustDo(t, os.Chtimes(at(disk.ObjectsDir, older), age, age))
 
-	r, err := s.Verify(ctx, holdfast.VerifyOptions{})
+	r, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{})
 	if err != nil || !r.OK || r.Messages != 3 || r.Processing != 2 || r.Overdue != 1 || r.Failed != 1 || r.OpenImports != 1 ||
 		r.Orphans != 2 || r.OrphanBytes != 77+13 || r.Temps != 1 || r.TempBytes != 5 {
 		t.Errorf("verify: %+v, %v", r, err)
@@ -87,7 +88,7 @@ func TestVerifyCounts(t *testing.T) {
 	if r.OldestFailed == nil || !r.OldestFailed.Equal(failedAt) {
 		t.Errorf("the oldest failed: %v, want %v", r.OldestFailed, failedAt)
 	}
-	if len(r.Orphaned) != 2 || r.Orphaned[0] != (holdfast.Orphan{Object: older, Bytes: 77, Modified: age}) || !r.Orphaned[1].Modified.After(age) || r.Orphaned[1].Bytes != 13 {
+	if len(r.Orphaned) != 2 || r.Orphaned[0] != (filestore.Orphan{Object: older, Bytes: 77, Modified: age}) || !r.Orphaned[1].Modified.After(age) || r.Orphaned[1].Bytes != 13 {
 		t.Errorf("orphaned: %+v", r.Orphaned)
 	}
 	mustDo(t, i.Abandon(ctx), os.Remove(at(disk.StateTemp(storetest.NamedToken("x")))))
@@ -124,6 +125,6 @@ func objectsAreFree(t *testing.T, dir string) bool {
 }
 
 // verifyHolders adds the faults of holders/ to report.
-func verifyHolders(h *disk.Handles, report *holdfast.Report) error {
+func verifyHolders(h *disk.Handles, report *filestore.Report) error {
 	return verify.CheckHolders(h.Namespace, report)
 }

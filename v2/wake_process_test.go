@@ -203,6 +203,6 @@ func TestWaitOnMovedStore(t *testing.T) {
 	awaitReads(two, 1)
 	space := filepath.Join(dir, disk.NamespaceDir)
 	mustDo(t, os.Rename(space, space+"-moved")) // the directory that is watched
-	storetest.WantError(t, "a wait", <-wait, holdfast.ErrReplaced, "")
+	storetest.WantError(t, "a wait", <-wait, queue.ErrReplaced, "")
 	mustDo(t, os.Rename(space+"-moved", space), s.Close())
 }

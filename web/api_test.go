@@ -198,7 +198,7 @@ func TestUncertain(t *testing.T) {
 	if l := refused(t, status, text, 500, "io"); l.Uncertain || !strings.Contains(l.Error, "nothing") {
 		t.Errorf("not committed: %+v", l)
 	}
-	s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, holdfast.ErrUnresolved }
+	s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, queue.ErrUnresolved }
 	status, text = s.post("/v1/enqueue", body)
 	if l := refused(t, status, text, 503, "uncertain"); !l.Uncertain || l.Revision != 7 || len(l.Enqueued) != 1 || l.Enqueued[0].Generation != "g" {
 		t.Errorf("unresolved: %+v", l)

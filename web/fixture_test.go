@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/web/internal/webtest"
 
 	"example.com/holdfast/engine/memory"
@@ -23,7 +23,7 @@ const webToken = "a-token-of-the-tests-0123456789"
 // A hookStore is an in-memory store with optional hooks.
 type hookStore struct {
 	queue.Store
-	stats   holdfast.Stats
+	stats   filestore.Stats
 	refuse  error                                           // returned by mutating calls
 	claims  func(queue.ClaimOptions) queue.ClaimOptions     // edits the options of a claim
 	leave   func()                                          // called after a successful claim
@@ -37,7 +37,7 @@ type hookStore struct {
 
 func (*hookStore) ID() string { return "teststore" }
 
-func (s *hookStore) Stats() holdfast.Stats { return s.stats }
+func (s *hookStore) Stats() filestore.Stats { return s.stats }
 
 func (s *hookStore) Resolve(_ context.Context, u *queue.UncertainError) (bool, error) {
 	return s.resolve(u)
@@ -100,9 +100,9 @@ func (s *hookStore) Health(ctx context.Context, o queue.HealthOptions) (queue.He
 	return s.Store.Health(ctx, o)
 }
 
-func (s *hookStore) Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error) {
+func (s *hookStore) Inspect(ctx context.Context, o filestore.InspectOptions) (filestore.Inspection, error) {
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: o.Queues})
-	return holdfast.Inspection{Status: st}, err
+	return filestore.Inspection{Status: st}, err
 }
 
 // A fixture is a server and its store.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/web/internal/metrics"
 )
 
@@ -39,7 +39,7 @@ func metricNames(t *testing.T) (names []string) {
 
 func TestMetrics(t *testing.T) {
 	s := newFixture(t)
-	s.store.stats = holdfast.Stats{Calls: 21, Commits: 4, Syncs: 9, BytesWritten: 1 << 40, LastRevision: 3}
+	s.store.stats = filestore.Stats{Calls: 21, Commits: 4, Syncs: 9, BytesWritten: 1 << 40, LastRevision: 3}
 	_, _ = s.post("/v1/enqueue-batch", `{"queue":"chat/in","messages":[{"payload":1},{"payload":2},{"payload":3,"delay_ms":3600000}]}`)
 	_, _ = s.post("/v1/claim", `{"queue":"chat/in","lease_ms":60000}`)
 	_, _ = s.post("/v1/pause", `{"queue":"other"}`)

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/net/netutil"
 
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/web/internal/dashboard"
 	"example.com/holdfast/web/internal/timeline"
 )
@@ -25,12 +24,6 @@ import (
 // A Store is what the server needs of an open store.
 type Store interface {
 	queue.Store
-}
-
-// A fileStore is a Store that also reports the details of the file engine.
-type fileStore interface {
-	Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error)
-	Stats() holdfast.Stats
 }
 
 // A Config configures a Server.

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/web/internal/metrics"
 	"example.com/holdfast/web/internal/timeline"
 )
@@ -33,9 +33,9 @@ type statusIn struct {
 }
 
 func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err error) {
-	var st holdfast.Inspection
-	if file, ok := s.Reader.(fileStore); ok {
-		st, err = file.Inspect(ctx, holdfast.InspectOptions{Queues: in.Queues})
+	var st filestore.Inspection
+	if file, ok := filestore.As(s.Reader); ok {
+		st, err = file.Inspect(ctx, filestore.InspectOptions{Queues: in.Queues})
 	} else {
 		st.Status, err = s.Reader.Status(ctx, queue.StatusOptions{Queues: in.Queues})
 	}
@@ -109,7 +109,7 @@ func (s *Server) recordHistory() {
 	}
 }
 
-// A statsLine is the JSON form of holdfast.Stats.
+// A statsLine is the JSON form of filestore.Stats.
 type statsLine struct {
 	Calls        uint64 `json:"calls" doc:"calls that ran under the store's lock"`
 	Rounds       uint64 `json:"batches" doc:"batches in which those calls ran"`
@@ -127,7 +127,7 @@ type statsLine struct {
 	LastRevision uint64 `json:"last_revision" doc:"the revision of this server's latest commit"`
 }
 
-func statsOf(s holdfast.Stats) statsLine {
+func statsOf(s filestore.Stats) statsLine {
 	return statsLine{
 		s.Calls, s.Rounds, s.LargestRound, s.Commits, s.Retries, s.Uncertain, s.LockWaits, s.Parses, s.Syncs,
 		s.BytesWritten, s.ObjectsMade, s.IndexObjects, s.IndexReads, s.LastRevision,
@@ -135,7 +135,7 @@ func statsOf(s holdfast.Stats) statsLine {
 }
 
 func stats(_ context.Context, s *Server, _ nothing) (statsLine, error) {
-	file, ok := s.Store.(fileStore)
+	file, ok := filestore.As(s.Store)
 	if !ok {
 		return statsLine{}, fmt.Errorf("commit statistics are for the file engine only: %w", errors.ErrUnsupported)
 	}
@@ -143,8 +143,8 @@ func stats(_ context.Context, s *Server, _ nothing) (statsLine, error) {
 }
 
 func (s *Server) metricsHandler() http.Handler {
-	var stats func() holdfast.Stats
-	if file, ok := s.Store.(fileStore); ok {
+	var stats func() filestore.Stats
+	if file, ok := filestore.As(s.Store); ok {
 		stats = file.Stats
 	}
 	return metrics.Handler(s.sample, stats)

@@ -13,7 +13,6 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // An uncertainStore reports one call as uncertain, as v2 does after a failed
@@ -177,7 +176,7 @@ func TestUncertainCalls(t *testing.T) {
 				s.store.Store = store
 				body = s.before(c.before, c.body)
 				store.at, store.happens = c.at, happens
-				s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, holdfast.ErrUnresolved }
+				s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, queue.ErrUnresolved }
 				status, text = s.post(path, body)
 				if l := refused(t, status, text, 503, "uncertain"); !l.Uncertain || l.Revision != 7 || strings.Contains(text, `"receipt"`) {
 					t.Errorf("unexpected response %s", text)

@@ -31,7 +31,7 @@ func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, 
 			outcomes, err = nil, u.Refused
 		}
 		return func() {
-			w.emit(Event{Kind: EventUncertain, Op: op, Err: original, Count: len(changes)}, "")
+			w.emit(Event{Kind: eventUncertain, Op: op, Err: original, Count: len(changes)}, "")
 			apply(outcomes, err)
 		}
 	})

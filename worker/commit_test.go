@@ -79,7 +79,7 @@ func TestUncertainCommit(t *testing.T) {
 				calls := slices.DeleteFunc(s.tap.takeCalls(), func(call string) bool { return strings.HasPrefix(call, "reap") })
 				want(t, "store calls", calls, c.calls)
 				want(t, "acked", s.seen(EventAcked, EventLost), c.acked)
-				want(t, "uncertainty reported", errors.Is(s.event(EventUncertain).Err, queue.ErrUncertain), true)
+				want(t, "uncertainty reported", errors.Is(s.event(eventUncertain).Err, queue.ErrUncertain), true)
 				s.wantCounters(c.counters)
 			})
 		})

@@ -14,7 +14,7 @@
 // with every claim, which lets other systems reject a late worker.
 //
 // No handler result is dropped silently. It is committed, reported as too late
-// ([EventLost], [EventDropped]), or returned in an [UnsettledError]. Each case
+// ([EventLost]), or returned in an [UnsettledError]. Each case
 // is logged and passed to Options.Observe.
 //
 // One message does not fail another. A message that has been reaped repeatedly

@@ -36,7 +36,7 @@ func (w *worker) drain(most time.Duration) {
 			w.release(m, ErrDraining)
 		}
 	}
-	e := Event{Kind: EventDraining, Count: w.working()}
+	e := Event{Kind: eventDraining, Count: w.working()}
 	if e.Count > 0 {
 		e.Delay = max(most, 0)
 	}

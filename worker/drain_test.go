@@ -25,7 +25,7 @@ func TestDrainLetsHandlersFinish(t *testing.T) {
 				t.Errorf("call %q while draining", call)
 			}
 		}
-		want(t, "handlers reported", s.event(EventDraining).Count, 2)
+		want(t, "handlers reported", s.event(eventDraining).Count, 2)
 		s.wantCounters("claimed 2, completed 2")
 		want(t, "left", s.status("mail").Pending, 1)
 	})

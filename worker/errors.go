@@ -25,21 +25,21 @@ var (
 	ErrCancelled = errors.New("the message was cancelled")
 )
 
-// A StoreError is returned when Run stops because store calls fail.
-type StoreError struct {
+// A storeError is returned when Run stops because store calls fail.
+type storeError struct {
 	Op       string // claim, settle, renew, reap, wait or watch
 	Failures int    // consecutive; 1 for a fatal error
 	Err      error
 }
 
-func (e *StoreError) Error() string {
+func (e *storeError) Error() string {
 	if e.Failures <= 1 {
 		return fmt.Sprintf("the worker stopped because %s failed: %v", e.Op, e.Err)
 	}
 	return fmt.Sprintf("the worker stopped after %s failed %d times in a row: %v", e.Op, e.Failures, e.Err)
 }
 
-func (e *StoreError) Unwrap() error { return e.Err }
+func (e *storeError) Unwrap() error { return e.Err }
 
 // An UnsettledError is returned when Run had to stop before it could settle
 // some claims. Those messages are delivered again after their leases are

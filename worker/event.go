@@ -8,13 +8,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// EventKind is the type of an [Event].
+// EventKind is the type of an [Event]. Besides the constants there are kinds for
+// diagnosis, such as "renewed", "draining" and "store slow", which may change
+// between releases.
 type EventKind string
 
 // Message events. Each claim ends with exactly one of acked, discarded,
 // retried, failed, snoozed, unhandled, released, cancelled, lost and unsettled.
-// Alone, postponed, panicked and stuck may precede that event, and dropped may
-// follow lost or released.
+// Panicked and stuck may precede that event.
 const (
 	EventClaimed   EventKind = "claimed"
 	EventAcked     EventKind = "acked"
@@ -29,31 +30,35 @@ const (
 	EventUnsettled EventKind = "unsettled" // the worker stopped before it could settle
 	EventPanicked  EventKind = "panicked"  // or called runtime.Goexit; Err is a *PanicError
 	EventStuck     EventKind = "stuck"     // the handler ignores its cancelled context; renewals ended
-	EventDropped   EventKind = "dropped"   // the handler returned too late; see Action
-
-	// EventAlone reports that a repeatedly reaped message starts while claims
-	// are stopped; see RetryPolicy.MaxExpiries. Count is the number of other
-	// handlers that have outlasted the wait for them.
-	EventAlone EventKind = "alone"
-
-	// EventPostponed reports that a message is released because its next expiry
-	// would fail it. Claims stop so that Count running handlers can finish first.
-	EventPostponed EventKind = "postponed"
 
 	EventReaped  EventKind = "reaped"  // any worker's lease was reaped; see Err
 	EventDamaged EventKind = "damaged" // failed because its payload is damaged
 )
 
-// Worker events.
-const (
-	EventRenewed     EventKind = "renewed"      // Count leases, in one commit
-	EventStoreFailed EventKind = "store failed" // Op failed and is retried after Delay
-	EventUncertain   EventKind = "uncertain"    // Op returned an uncertain commit
-	EventJumped      EventKind = "jumped"       // the clock jumped, or the process paused, for Delay
-	EventDraining    EventKind = "draining"     // Count running handlers have Delay to finish
+// EventStoreFailed reports that the store call Op failed and is retried after
+// Delay.
+const EventStoreFailed EventKind = "store failed"
 
-	EventStoreSlow     EventKind = "store slow"     // Op has not returned for Elapsed; repeated at growing intervals
-	EventStoreAnswered EventKind = "store answered" // the slow calls have returned, after Elapsed
+// Events for diagnosis.
+const (
+	eventDropped EventKind = "dropped" // the handler returned too late; see Action
+
+	// eventAlone reports that a repeatedly reaped message starts while claims
+	// are stopped; see RetryPolicy.MaxExpiries. Count is the number of other
+	// handlers that have outlasted the wait for them.
+	eventAlone EventKind = "alone"
+
+	// eventPostponed reports that a message is released because its next expiry
+	// would fail it. Claims stop so that Count running handlers can finish first.
+	eventPostponed EventKind = "postponed"
+
+	eventRenewed   EventKind = "renewed"   // Count leases, in one commit
+	eventUncertain EventKind = "uncertain" // Op returned an uncertain commit
+	eventJumped    EventKind = "jumped"    // the clock jumped, or the process paused, for Delay
+	eventDraining  EventKind = "draining"  // Count running handlers have Delay to finish
+
+	eventStoreSlow     EventKind = "store slow"     // Op has not returned for Elapsed; repeated at growing intervals
+	eventStoreAnswered EventKind = "store answered" // the slow calls have returned, after Elapsed
 )
 
 // An Event is passed to Options.Observe. Fields that do not apply are zero.
@@ -89,16 +94,16 @@ var logMessages = map[EventKind]string{
 	EventLost:      "lost the lease",
 	EventUnsettled: "stopped before recording the result",
 	EventStuck:     "stuck handler ignores cancellation",
-	EventDropped:   "dropped a late result",
+	eventDropped:   "dropped a late result",
 	EventDamaged:   "damaged payload",
-	EventUncertain: "uncertain commit",
-	EventJumped:    "clock jumped or process was suspended",
+	eventUncertain: "uncertain commit",
+	eventJumped:    "clock jumped or process was suspended",
 	EventUnhandled: "no handler for this kind; leaving such messages to other workers",
-	EventAlone:     "running a repeatedly reaped message alone",
-	EventPostponed: "not claiming until the running handlers finish, to run a repeatedly reaped message alone",
+	eventAlone:     "running a repeatedly reaped message alone",
+	eventPostponed: "not claiming until the running handlers finish, to run a repeatedly reaped message alone",
 
-	EventStoreSlow:     "a store call has not returned; run holdfast health",
-	EventStoreAnswered: "the slow store call has returned",
+	eventStoreSlow:     "a store call has not returned; run holdfast health",
+	eventStoreAnswered: "the slow store call has returned",
 }
 
 // emit logs an event and passes it to the observer. It recovers from a panic in
@@ -129,21 +134,21 @@ func (w *worker) guard(what string, f func()) {
 
 func (e Event) level() slog.Level {
 	switch e.Kind {
-	case EventFailed, EventUnsettled, EventPanicked, EventStuck, EventDamaged, EventStoreFailed, EventUncertain:
+	case EventFailed, EventUnsettled, EventPanicked, EventStuck, EventDamaged, EventStoreFailed, eventUncertain:
 		return slog.LevelError
 	case EventLost:
 		if _, ok := e.Err.(*elsewhereError); ok {
 			return slog.LevelInfo
 		}
 		return slog.LevelWarn
-	case EventDropped, EventJumped, EventUnhandled, EventAlone, EventPostponed, EventStoreSlow:
+	case eventDropped, eventJumped, EventUnhandled, eventAlone, eventPostponed, eventStoreSlow:
 		return slog.LevelWarn
 	case EventReaped:
 		if e.FailedName != "" {
 			return slog.LevelError
 		}
 		return slog.LevelWarn
-	case EventRetried, EventDiscarded, EventCancelled, EventDraining, EventStoreAnswered:
+	case EventRetried, EventDiscarded, EventCancelled, eventDraining, eventStoreAnswered:
 		return slog.LevelInfo
 	}
 	return slog.LevelDebug

@@ -188,7 +188,7 @@ func (s *fixture) seen(kinds ...EventKind) []string {
 	defer s.mu.Unlock()
 	var seen []string
 	for _, e := range s.events {
-		if len(kinds) == 0 && e.Kind != EventClaimed && e.Kind != EventRenewed || slices.Contains(kinds, e.Kind) {
+		if len(kinds) == 0 && e.Kind != EventClaimed && e.Kind != eventRenewed || slices.Contains(kinds, e.Kind) {
 			seen = append(seen, strings.TrimSpace(string(e.Kind)+" "+e.ID))
 		}
 	}

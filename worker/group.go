@@ -15,7 +15,7 @@ import (
 // every claimed message has been durably settled or released. A handler that
 // outlasted the drain may still be running, but its message has been released.
 //
-// Run returns queue.ErrInvalid for bad options, a *[StoreError] if the store
+// Run returns queue.ErrInvalid for bad options, the last error if the store
 // keeps failing, and an *[UnsettledError] if claims remain. It may be called
 // again.
 func Run[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) error {

@@ -101,7 +101,7 @@ func (m *job) settleAs(v verdict, s hooks) {
 
 // drop reports a result that came too late, and frees the slot.
 func (w *worker) drop(m *job, v verdict) {
-	e := eventFor(EventDropped, m)
+	e := eventFor(eventDropped, m)
 	e.Action, e.Elapsed, e.Err = v.action, m.elapsed, v.err
 	w.emit(e, v.line())
 	if !m.abandoned { // otherwise the release frees it

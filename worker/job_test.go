@@ -61,7 +61,7 @@ func TestStuckHandler(t *testing.T) {
 		s.pass(1)
 		want(t, "events after the grace period", s.seen(), []string{"stuck wedge"})
 		want(t, "recorded cause", s.event(EventStuck).Err, ErrTimeout)
-		want(t, "renewals before it", len(s.seen(EventRenewed)), 1)
+		want(t, "renewals before it", len(s.seen(eventRenewed)), 1)
 		s.tap.takeCalls()
 		s.pass(2 * time.Minute)
 		want(t, "events after lease expiry", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge"})

@@ -56,7 +56,7 @@ func (w *worker) postponeReap(by time.Duration) {
 		w.reapAt = later
 		w.delays++
 	}
-	w.emit(Event{Kind: EventJumped, Delay: by, Count: len(w.jobs)}, "")
+	w.emit(Event{Kind: eventJumped, Delay: by, Count: len(w.jobs)}, "")
 }
 
 // postponeForOutage keeps the next reap one lease length away while the store is

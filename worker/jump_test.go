@@ -38,7 +38,7 @@ func TestClockJumps(t *testing.T) {
 				s.pass(10 * time.Second) // a reaping would be due at 15 s
 				synctest.Wait()
 				want(t, "store calls after the jump", s.tap.takeCalls(), []string{"extend ours"})
-				want(t, "jump reported", s.event(EventJumped).Delay, c.by)
+				want(t, "jump reported", s.event(eventJumped).Delay, c.by)
 				// The other one renews too, a little later.
 				s.pass(20 * time.Second)
 				must(s.store.Extend(t.Context(), other.Deliveries[0].Receipt, time.Minute))
@@ -179,7 +179,7 @@ func TestCallThatHangs(t *testing.T) {
 		s.pass(2*time.Minute + 30*time.Second)
 		must(s.store.Extend(t.Context(), theirs.Deliveries[0].Receipt, time.Minute))
 		s.pass(40 * time.Second)
-		want(t, "events", s.seen(EventJumped, EventAcked, EventReaped, EventLost), []string{"jumped", "acked ours"})
+		want(t, "events", s.seen(eventJumped, EventAcked, EventReaped, EventLost), []string{"jumped", "acked ours"})
 		w.wantStop()
 	})
 }

@@ -236,7 +236,7 @@ func (w *worker) failed(op string, p *callBackoff, err error) {
 		w.postponeForOutage()
 	}
 	e := Event{Kind: EventStoreFailed, Op: op, Err: err, Delay: pause, Count: p.failures}
-	giveUp := &StoreError{Op: op, Err: err}
+	giveUp := &storeError{Op: op, Err: err}
 	switch {
 	case w.fatal(err):
 		giveUp.Failures = 1

@@ -45,14 +45,14 @@ func TestSlowStoreIsLogged(t *testing.T) {
 		log := s.logTo(&o)
 		w := s.startOn(s.tap, o, succeed)
 		s.pass(rules.DefaultReapEvery + slowAfter)
-		want(t, "call", s.event(EventStoreSlow).Op, "reap")
+		want(t, "call", s.event(eventStoreSlow).Op, "reap")
 		s.pass(3 * time.Hour)
 		close(resumed)
 		s.pass(time.Hour)
 		w.wantStop()
 		want(t, "warnings", log.count("holdfast health"), 11)
 		want(t, "recoveries", log.count("slow store call has returned"), 1)
-		want(t, "duration", s.event(EventStoreAnswered).Elapsed, 3*time.Hour+slowAfter)
+		want(t, "duration", s.event(eventStoreAnswered).Elapsed, 3*time.Hour+slowAfter)
 	})
 }
 

@@ -30,7 +30,7 @@ func (w *worker) reap() bool {
 			returned, err = u.Returned, u.Refused
 		}
 		return func() {
-			w.emit(Event{Kind: EventUncertain, Op: "reap", Err: original}, "")
+			w.emit(Event{Kind: eventUncertain, Op: "reap", Err: original}, "")
 			w.reaped(o, returned, err)
 		}
 	})

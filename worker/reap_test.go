@@ -126,8 +126,8 @@ func TestLongReapDelaysNothing(t *testing.T) {
 		}
 		w := s.start(Options{}, workFor(70*time.Second))
 		s.pass(141 * time.Second)
-		want(t, "events", s.seen(EventAcked, EventLost, EventJumped), []string{"acked a", "acked b"})
-		want(t, "renewals", len(s.seen(EventRenewed)), 6)
+		want(t, "events", s.seen(EventAcked, EventLost, eventJumped), []string{"acked a", "acked b"})
+		want(t, "renewals", len(s.seen(eventRenewed)), 6)
 		want(t, "reaps", len(s.noted()), 1)
 		w.wantStop()
 	})

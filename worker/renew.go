@@ -103,7 +103,7 @@ func (w *worker) renewed(kept []*job, applied []queue.Applied, began mark, err e
 				w.release(m, ErrCancelled)
 			}
 		}
-		w.emit(Event{Kind: EventRenewed, Count: len(kept)}, "")
+		w.emit(Event{Kind: eventRenewed, Count: len(kept)}, "")
 	case errors.As(err, &refused) && refused.Index < len(kept) && errors.Is(refused, queue.ErrLost):
 		w.renewing.reset()
 		w.refuse(kept[refused.Index], refused.Err)

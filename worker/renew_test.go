@@ -40,7 +40,7 @@ func TestRenewalRefusedByOne(t *testing.T) {
 		s.pass(30 * time.Second)
 		want(t, "store calls", s.tap.takeCalls(), []string{"extend a, extend b, extend c", "extend a, extend c", "claim mail 1", "wait mail"})
 		s.pass(30 * time.Second)
-		want(t, "events of the lost job", s.seen(EventLost, EventDropped), []string{"lost b", "dropped b"})
+		want(t, "events of the lost job", s.seen(EventLost, eventDropped), []string{"lost b", "dropped b"})
 		want(t, "other jobs", len(s.seen(EventAcked)), 2)
 		w.wantStop()
 	})

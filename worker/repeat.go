@@ -50,7 +50,7 @@ func (r *repeats) repeated(e Event, now time.Time) bool {
 		return r.repeatedKind(e.MessageKind, now)
 	case EventStoreFailed:
 		return e.Delay > 0 && r.repeatedFault(e, now) // without a delay, it ends Run
-	case EventUncertain, EventStoreSlow, EventStoreAnswered, EventPostponed:
+	case eventUncertain, eventStoreSlow, eventStoreAnswered, eventPostponed:
 		return r.repeatedFault(e, now)
 	}
 	return false

@@ -80,7 +80,7 @@ func TestProgress(t *testing.T) {
 		want(t, "visible", s.outcome("a").Progress != nil, true)
 		s.pass(10 * time.Second)
 		want(t, "progress", string(s.outcome("a").Progress), "2499")
-		want(t, "commits", len(s.seen(EventRenewed)), 4)
+		want(t, "commits", len(s.seen(eventRenewed)), 4)
 		w.wantStop()
 	})
 }

@@ -120,9 +120,9 @@ func TestWorkerGivesUp(t *testing.T) {
 					return nil
 				})
 				err := <-w.done
-				var storeErr *StoreError
+				var storeErr *storeError
 				if !errors.As(err, &storeErr) || !errors.Is(err, errDisk) || storeErr.Failures != 5 {
-					t.Fatalf("Run: %v, want a StoreError after 5 failures", err)
+					t.Fatalf("Run: %v, want a storeError after 5 failures", err)
 				}
 				op := strings.NewReplacer("ack", "settle", "extend", "renew").Replace(op)
 				want(t, "call", storeErr.Op, op)
@@ -262,9 +262,9 @@ func TestReapingNeverGivesUp(t *testing.T) {
 			return nil
 		}
 		w := s.start(Options{}, succeed)
-		var storeErr *StoreError
+		var storeErr *storeError
 		if err := <-w.done; !errors.As(err, &storeErr) || storeErr.Op != "reap" || storeErr.Failures != 1 {
-			t.Errorf("Run: %v, want a StoreError of the first reaping", err)
+			t.Errorf("Run: %v, want a storeError of the first reaping", err)
 		}
 	})
 }

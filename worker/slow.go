@@ -33,7 +33,7 @@ func (w *worker) callReturned(c *timedCall) {
 	stillSlow := len(s.calls) > 0 && w.now.Sub(s.calls[0].began) >= slowAfter
 	if s.reported > 0 && !stillSlow {
 		s.reported = 0
-		w.emit(Event{Kind: EventStoreAnswered, Op: c.op, Elapsed: w.now.Sub(s.since)}, "")
+		w.emit(Event{Kind: eventStoreAnswered, Op: c.op, Elapsed: w.now.Sub(s.since)}, "")
 	}
 }
 
@@ -51,7 +51,7 @@ func (w *worker) reportSlow() {
 	if !w.due(s.next) {
 		return
 	}
-	w.emit(Event{Kind: EventStoreSlow, Op: oldest.op, Elapsed: w.now.Sub(oldest.began)}, "")
+	w.emit(Event{Kind: eventStoreSlow, Op: oldest.op, Elapsed: w.now.Sub(oldest.began)}, "")
 	s.next = w.now.Add(doubled(slowAfter, longestLogInterval, uint64(s.reported)))
 	s.reported++
 	w.due(s.next) // sets the timer

@@ -103,7 +103,7 @@ func (w *worker) dispatch(jobs []*job) {
 		case m.lastAttempt() && w.busy():
 			w.release(m, errSuspect)
 			w.isolation.pauseUntil = w.now.Add(m.source.o.Lease)
-			w.emitSuspect(EventPostponed, m)
+			w.emitSuspect(eventPostponed, m)
 		default:
 			m.held = true
 			m.started = w.now
@@ -133,7 +133,7 @@ func (w *worker) startHeld() {
 	}
 	m.held = false
 	m.alone = true
-	w.emitSuspect(EventAlone, m)
+	w.emitSuspect(eventAlone, m)
 	w.start(m)
 }
 

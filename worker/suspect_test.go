@@ -120,7 +120,7 @@ func TestSuspectsRunInTurn(t *testing.T) {
 		s.pass(time.Minute)
 		w.wantStop()
 		want(t, "starts", s.noted(), []string{"a 0s", "b 1s", "c 2s", "d 3s"})
-		want(t, "events", s.seen(EventAlone), []string{"alone a", "alone b", "alone c"})
+		want(t, "events", s.seen(eventAlone), []string{"alone a", "alone b", "alone c"})
 		s.wantCounters("claimed 13, completed 4, released 3, reaped 6")
 	})
 }
@@ -135,7 +135,7 @@ func TestReapedSuspectsAreClaimedSingly(t *testing.T) {
 		w := s.start(Options{Concurrency: 4}, s.timed(nil))
 		s.pass(time.Minute)
 		w.wantStop()
-		want(t, "events", s.seen(EventAlone, EventReleased), []string{"alone a"})
+		want(t, "events", s.seen(eventAlone, EventReleased), []string{"alone a"})
 		want(t, "completed", s.status("mail").Counters.Completed, 3)
 	})
 }
@@ -226,6 +226,6 @@ func TestSnoozingSuspectRunsAloneOnce(t *testing.T) {
 		w := s.start(Options{Concurrency: 2}, func(context.Context, *queue.Received[string]) error { return Snooze(time.Minute) })
 		s.pass(150 * time.Second)
 		w.wantStop()
-		want(t, "events", s.seen(EventAlone, EventSnoozed), []string{"alone a", "snoozed a", "snoozed a", "snoozed a"})
+		want(t, "events", s.seen(eventAlone, EventSnoozed), []string{"alone a", "snoozed a", "snoozed a", "snoozed a"})
 	})
 }

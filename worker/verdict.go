@@ -22,7 +22,7 @@ const (
 	ActionRetry   Action = "retry"   // returned, counting a failure
 	ActionFail    Action = "fail"    // kept as a failed message
 	ActionSnooze  Action = "snooze"  // returned with a delay, not counting a failure
-	ActionRelease Action = "release" // returned during shutdown or for [EventAlone], not counting a failure
+	ActionRelease Action = "release" // returned during shutdown or for eventAlone, not counting a failure
 	ActionCancel  Action = "cancel"  // ended as cancelled, after Store.Cancel
 
 	ActionUnhandled Action = "unhandled" // returned after [ErrUnknownKind], not counting a failure

@@ -28,6 +28,7 @@ import (
 	"example.com/holdfast/bench/measure"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -181,8 +182,8 @@ func (t *trial) measure(ctx context.Context, full queue.Store) error {
 			t.cycle(ctx, full, device, t.depth+done, roundMessages, &t.full),
 			t.cycle(ctx, empty, nil, 0, emptyRoundMessages, &t.empty),
 		)
-		if steady += roundMessages; isFile && files.Stats().IndexObjects != objects {
-			steady, objects = 0, files.Stats().IndexObjects
+		if steady += roundMessages; isFile && filestore.Of(files).Stats().IndexObjects != objects {
+			steady, objects = 0, filestore.Of(files).Stats().IndexObjects
 		}
 	}
 	if err == nil && isFile {
@@ -215,7 +216,7 @@ const recordBytes = 200
 // measureCollect finds the disk use after Collect and its limit: twice the live
 // data, plus the reserve and 4 MiB.
 func (t *trial) measureCollect(ctx context.Context, s queue.Store) error {
-	report, err := s.(*holdfast.Store).Collect(ctx, holdfast.CollectOptions{})
+	report, err := filestore.Of(s.(*holdfast.Store)).Collect(ctx, filestore.CollectOptions{})
 	status, statusErr := s.Status(ctx, queue.StatusOptions{})
 	if err := errors.Join(err, statusErr); err != nil {
 		return err

@@ -5,7 +5,6 @@ package peer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 
 	"example.com/holdfast/engine/redis"
@@ -37,11 +36,7 @@ func openFile(ctx context.Context, dir string) (Queue, error) {
 }
 
 func (q *fileEngine) Verify(ctx context.Context) error {
-	r, err := q.files.Verify(ctx, holdfast.VerifyOptions{})
-	if err == nil && !r.OK {
-		err = fmt.Errorf("verify: %+v", r.Faults)
-	}
-	return err
+	return q.files.Verify(ctx)
 }
 
 func (q *fileEngine) StateFile() string {

@@ -64,9 +64,13 @@ const (
 // Store implements queue.Store, except for Close, on a Backend. The methods are
 // documented in package queue.
 type Store struct {
-	*Client
+	*client
 	backend Backend
 }
+
+// client is an unexported name for the embedded field, which would otherwise be
+// a public field of every engine.
+type client = Client
 
 // Client is the part of a Store that every engine shares: the methods that
 // validate their arguments and run operations with a Call.

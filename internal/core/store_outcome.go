@@ -34,7 +34,7 @@ func PrepareWait(ctx context.Context, s *Client, ref queue.Ref) (queue.Outcome, 
 
 // WaitOutcome implements queue.Store.
 func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
-	out, err := PrepareWait(ctx, s.Client, ref)
+	out, err := PrepareWait(ctx, s.client, ref)
 	if err != nil || out.State == queue.Unknown {
 		return out, err
 	}

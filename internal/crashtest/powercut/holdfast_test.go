@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -53,9 +54,9 @@ func (e *holdfastEngine) collect() error {
 		return err
 	}
 	defer dir.Close()
-	report, err := e.store.Collect(e.t.Context(), holdfast.CollectOptions{
+	report, err := filestore.Of(e.store).Collect(e.t.Context(), filestore.CollectOptions{
 		StepEntries: 1,
-		Progress:    func(holdfast.CollectReport) { must(e.t, unix.Syncfs(int(dir.Fd()))) },
+		Progress:    func(filestore.CollectReport) { must(e.t, unix.Syncfs(int(dir.Fd()))) },
 	})
 	if err == nil && report.Objects == 0 {
 		return errors.New("nothing was collected")
@@ -91,7 +92,7 @@ func enqueueAndDie(args []string) error {
 func (e *holdfastEngine) recover() (existed bool, err error) {
 	ctx := e.t.Context()
 	switch e.store, err = holdfast.Open(ctx, e.dir, nil); {
-	case errors.Is(err, holdfast.ErrNoStore):
+	case errors.Is(err, queue.ErrNoStore):
 		e.store, err = holdfast.Create(ctx, e.dir, nil)
 	case errors.Is(err, holdfast.ErrInterruptedInit):
 		e.store, err = holdfast.ResumeCreate(ctx, e.dir, nil)
@@ -104,7 +105,7 @@ func (e *holdfastEngine) recover() (existed bool, err error) {
 
 func (e *holdfastEngine) read() (map[string]queue.State, error) {
 	ctx := e.t.Context()
-	r, err := e.store.Verify(ctx, holdfast.VerifyOptions{})
+	r, err := filestore.Of(e.store).Verify(ctx, filestore.VerifyOptions{})
 	if err != nil || !r.OK || !r.Confirmed || r.Temps > 0 {
 		return nil, fmt.Errorf("verify: %+v, %v", r, err)
 	}

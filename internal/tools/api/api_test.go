@@ -20,15 +20,8 @@ var update = flag.Bool("update", false, "rewrite the listings")
 const module = "example.com/holdfast/"
 
 func TestExportedAPI(t *testing.T) {
-	var public []string
-	for _, p := range load(t, packages.NeedFiles, module+"...") {
-		if p.Name == "main" || strings.Contains(p.PkgPath, "/internal/") || strings.Contains(p.PkgPath, "/examples/") {
-			continue
-		}
-		public = append(public, p.PkgPath)
-	}
 	unused, _ := filepath.Glob("../../../api/*.txt")
-	for _, p := range load(t, packages.NeedTypes, public...) {
+	for _, p := range publicPackages(t) {
 		file := "../../../api/" + strings.ReplaceAll(strings.TrimPrefix(p.PkgPath, module), "/", "-") + ".txt"
 		unused = slices.DeleteFunc(unused, func(f string) bool { return f == file })
 		got := list(p.Types)
@@ -47,6 +40,24 @@ func TestExportedAPI(t *testing.T) {
 	if len(unused) > 0 {
 		t.Errorf("listings without a package: %q", unused)
 	}
+}
+
+var loaded []*packages.Package
+
+// publicPackages returns the packages that other modules can import.
+func publicPackages(t *testing.T) []*packages.Package {
+	if loaded != nil {
+		return loaded
+	}
+	var public []string
+	for _, p := range load(t, packages.NeedFiles, module+"...") {
+		if p.Name == "main" || strings.Contains(p.PkgPath, "/internal/") || strings.Contains(p.PkgPath, "/examples/") {
+			continue
+		}
+		public = append(public, p.PkgPath)
+	}
+	loaded = load(t, packages.NeedTypes, public...)
+	return loaded
 }
 
 func load(t *testing.T, mode packages.LoadMode, patterns ...string) []*packages.Package {

@@ -6,24 +6,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"time"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/verify"
 )
 
-// Report describes a finished backup.
-type Report struct {
-	Store    string    `json:"store"`
-	Revision uint64    `json:"revision"`
-	Taken    time.Time `json:"taken"`
-	Messages int64     `json:"messages"` // pending and processing
-	Failed   int64     `json:"failed"`
-	Files    int64     `json:"files"` // including the manifest
-	Bytes    int64     `json:"bytes"` // total size of the files
-}
+type Report = filestore.BackupReport
 
 // Write copies a snapshot to a sink. progress may be nil.
 func Write(ctx context.Context, to Sink, snap *disk.Snapshot, progress func(done, total int64)) (Report, error) {

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -67,7 +68,7 @@ func (f *fixture) editPayload(dir, id string, change func(*core.Payload)) {
 }
 
 func (f *fixture) backup(dir string) error {
-	return disktest.Err(f.store.Backup(f.Context(), dir, holdfast.BackupOptions{}))
+	return disktest.Err(filestore.Of(f.store).Backup(f.Context(), dir, filestore.BackupOptions{}))
 }
 
 func TestBackupRefusesDestination(t *testing.T) {
@@ -76,8 +77,8 @@ func TestBackupRefusesDestination(t *testing.T) {
 		os.Symlink(f.namespace, dir+"/link"), os.Symlink(f.namespace+"/new", dir+"/dangling"))
 	before := disktest.Files(t, f.store.Dir())
 	for to, want := range map[string]error{
-		dir + "/used":                holdfast.ErrNotEmpty,
-		dir + "/public":              holdfast.ErrUnsafe,
+		dir + "/used":                queue.ErrNotEmpty,
+		dir + "/public":              queue.ErrUnsafe,
 		dir + "/no/parent":           fs.ErrNotExist,
 		dir + "/dangling":            fs.ErrNotExist,
 		dir + "/link":                queue.ErrInvalid,
@@ -98,7 +99,7 @@ func TestBackupRefusesDestination(t *testing.T) {
 func TestBackupRefusesDamagedStore(t *testing.T) {
 	f := newFixture(t)
 	for file, want := range map[string]error{
-		f.single: queue.ErrDamaged, f.batch: queue.ErrDamaged, f.segment: holdfast.ErrCorrupt, f.manifest: holdfast.ErrCorrupt,
+		f.single: queue.ErrDamaged, f.batch: queue.ErrDamaged, f.segment: queue.ErrCorrupt, f.manifest: queue.ErrCorrupt,
 	} {
 		flip := func(data []byte) []byte { data[3] ^= 1; return data }
 		disktest.Rewrite(t, filepath.Join(f.namespace, file), flip)
@@ -124,7 +125,7 @@ func TestBackupOmitsAckedPayloads(t *testing.T) {
 		}
 		to := filepath.Join(t.TempDir(), "store")
 		must(t, err, disktest.Err(f.store.Update(ctx, acks...)), f.backup(f.dir),
-			disktest.Err(holdfast.Restore(ctx, f.dir, to, nil, holdfast.RestoreOptions{})))
+			disktest.Err(filestore.Restore(ctx, f.dir, to, nil, filestore.VerifyOptions{})))
 		for _, dir := range []string{f.dir, filepath.Join(to, disk.NamespaceDir)} {
 			data, err := os.ReadFile(filepath.Join(dir, f.batch))
 			if err != nil || !json.Valid(data) || bytes.Count(data, []byte("secret")) != len(kept) {

@@ -6,26 +6,12 @@ import (
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Error reports a missing, damaged or unexpected file in a backup. It matches
-// disk.ErrBackup and Err.
-type Error struct {
-	Entry  string // path within the backup
-	Reason string
-	Err    error // the cause; may be nil
-}
-
-func (e *Error) Error() string { return fmt.Sprintf("%.256q in the backup: %s", e.Entry, e.Reason) }
-
-func (e *Error) Unwrap() []error {
-	if e.Err == nil {
-		return []error{disk.ErrBackup}
-	}
-	return []error{disk.ErrBackup, e.Err}
-}
+type Error = filestore.BackupError
 
 func badEntry(path, format string, args ...any) error {
 	return &Error{Entry: path, Reason: fmt.Sprintf(format, args...)}

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -19,21 +20,7 @@ import (
 	"example.com/holdfast/v2/internal/verify"
 )
 
-// Restored describes a restored store.
-type Restored struct {
-	Store    string `json:"store"`    // the new store's ID
-	Revision uint64 `json:"revision"` // CopyRevision + 1
-
-	CopyOf       string `json:"copy_of"` // the original store's ID
-	CopyRevision uint64 `json:"copy_revision"`
-
-	Messages     int64 `json:"messages"`
-	Failed       int64 `json:"failed"`
-	Returned     int64 `json:"returned"` // were processing, and are pending again
-	OpenImports  int64 `json:"open_imports"`
-	Objects      int64 `json:"objects"`
-	PayloadBytes int64 `json:"payload_bytes"`
-}
+type Restored = filestore.Restored
 
 // Target describes the store that Restore creates.
 type Target struct {

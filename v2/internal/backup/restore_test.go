@@ -20,6 +20,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
@@ -27,7 +29,7 @@ import (
 
 // tryRestore calls restore with a new path, and checks that a failure leaves
 // nothing there or beside it.
-func (f *fixture) tryRestore(restore func(dir string) (holdfast.Restored, error)) error {
+func (f *fixture) tryRestore(restore func(dir string) (filestore.Restored, error)) error {
 	parent := f.TempDir()
 	_, err := restore(filepath.Join(parent, "store"))
 	if left, _ := os.ReadDir(parent); err != nil && len(left) > 0 {
@@ -37,14 +39,14 @@ func (f *fixture) tryRestore(restore func(dir string) (holdfast.Restored, error)
 }
 
 func (f *fixture) restore() error {
-	return f.tryRestore(func(dir string) (holdfast.Restored, error) {
-		return holdfast.Restore(f.Context(), f.dir, dir, nil, holdfast.RestoreOptions{})
+	return f.tryRestore(func(dir string) (filestore.Restored, error) {
+		return filestore.Restore(f.Context(), f.dir, dir, nil, filestore.VerifyOptions{})
 	})
 }
 
 func (f *fixture) restoreTar(stream []byte) error {
-	return f.tryRestore(func(dir string) (holdfast.Restored, error) {
-		return holdfast.RestoreTar(f.Context(), bytes.NewReader(stream), dir, nil, holdfast.RestoreOptions{})
+	return f.tryRestore(func(dir string) (filestore.Restored, error) {
+		return filestore.RestoreTar(f.Context(), bytes.NewReader(stream), dir, nil, filestore.VerifyOptions{})
 	})
 }
 
@@ -56,7 +58,7 @@ type tarEntry struct {
 // entries returns the content of a tar backup.
 func (f *fixture) entries() (list []tarEntry) {
 	var stream bytes.Buffer
-	must(f, disktest.Err(f.store.BackupTar(f.Context(), &stream, holdfast.BackupOptions{})))
+	must(f, disktest.Err(filestore.Of(f.store).BackupTar(f.Context(), &stream, filestore.BackupOptions{})))
 	for r := tar.NewReader(&stream); ; {
 		h, err := r.Next()
 		if err == io.EOF {
@@ -116,8 +118,8 @@ func TestRestoreRefusesManifest(t *testing.T) {
 		want     error
 		names    string
 	}{
-		{`"version":2`, `"version":1`, holdfast.ErrVersion, "version 1"},
-		{`"version":2`, `"version":3`, holdfast.ErrVersion, "version 3"},
+		{`"version":2`, `"version":1`, queue.ErrVersion, "version 1"},
+		{`"version":2`, `"version":3`, queue.ErrVersion, "version 3"},
 		{`"sha256":"`, `"sha256":"0`, holdfast.ErrBackup, disk.StateFile},
 		{`"failed":0`, `"failed":1`, holdfast.ErrBackup, disk.ManifestFile},
 		{`Z"`, `Z","taken":"9999-12-31T23:59:59-23:59"`, holdfast.ErrBackup, disk.ManifestFile},
@@ -194,8 +196,8 @@ func TestRestoreRefusesForgedLocation(t *testing.T) {
 		want   error
 	}{
 		{f.single, 1 << 52, unix.ENOSPC},
-		{f.batch, 2, holdfast.ErrCorrupt},
-		{f.segment, 0, holdfast.ErrCorrupt},
+		{f.batch, 2, queue.ErrCorrupt},
+		{f.segment, 0, queue.ErrCorrupt},
 	} {
 		must(t, os.RemoveAll(f.dir), f.backup(f.dir))
 		object := filepath.Base(filepath.Dir(c.file))
@@ -211,8 +213,8 @@ func TestRestoreRefusesLayoutWithoutIndex(t *testing.T) {
 	list[0].data = old
 	must(t, f.backup(f.dir), os.WriteFile(filepath.Join(f.dir, disk.StateFile), old, 0o600))
 	for _, err := range []error{f.restore(), f.restoreTar(f.tar(list))} {
-		wantError(t, err, holdfast.ErrVersion, "earlier layout")
-		if e, ok := errors.AsType[*holdfast.BackupError](err); !ok || e.Entry != disk.StateFile || errors.Is(err, holdfast.ErrCorrupt) {
+		wantError(t, err, queue.ErrVersion, "earlier layout")
+		if e, ok := errors.AsType[*filestore.BackupError](err); !ok || e.Entry != disk.StateFile || errors.Is(err, queue.ErrCorrupt) {
 			t.Errorf("got %#v, want a BackupError for the state that is not ErrCorrupt", err)
 		}
 	}
@@ -221,13 +223,13 @@ func TestRestoreRefusesLayoutWithoutIndex(t *testing.T) {
 func TestRestoreOverwritesNothing(t *testing.T) {
 	f, dir := newFixture(t), t.TempDir()
 	restore := func() error {
-		return disktest.Err(holdfast.Restore(t.Context(), f.dir, dir, nil, holdfast.RestoreOptions{}))
+		return disktest.Err(filestore.Restore(t.Context(), f.dir, dir, nil, filestore.VerifyOptions{}))
 	}
 	must(t, f.backup(f.dir), os.Chmod(dir, 0o777))
-	wantError(t, restore(), holdfast.ErrUnsafe, "0777")
+	wantError(t, restore(), queue.ErrUnsafe, "0777")
 	must(t, os.Chmod(dir, 0o700))
 	for name, want := range map[string]error{
-		disk.NamespaceDir: holdfast.ErrExists, disk.RestoringDir: holdfast.ErrInterruptedRestore, "notes": holdfast.ErrNotEmpty,
+		disk.NamespaceDir: queue.ErrExists, disk.RestoringDir: holdfast.ErrInterruptedRestore, "notes": queue.ErrNotEmpty,
 	} {
 		must(t, os.Mkdir(filepath.Join(dir, name), 0o700))
 		wantError(t, restore(), want, dir)
@@ -240,7 +242,7 @@ func TestOthersWaitForRunningRestore(t *testing.T) {
 	f, dir := newFixture(t), filepath.Join(t.TempDir(), "store")
 	stream, done := f.tar(f.entries()), make(chan error, 1)
 	restore := func(ctx context.Context, r io.Reader) error {
-		return disktest.Err(holdfast.RestoreTar(ctx, r, dir, nil, holdfast.RestoreOptions{}))
+		return disktest.Err(filestore.RestoreTar(ctx, r, dir, nil, filestore.VerifyOptions{}))
 	}
 	soon := func() context.Context {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/index"
 )
@@ -47,12 +48,12 @@ type identity struct {
 type header struct {
 	Commit Token `json:"commit"`
 	identity
-	Revision   uint64        `json:"revision,string"`
-	Features   []string      `json:"features"`
-	Settings   Settings      `json:"settings"`
-	Recoveries uint64        `json:"recoveries"`
-	Resolved   []Outcome     `json:"resolved"`
-	Levels     []index.Level `json:"levels"`
+	Revision   uint64             `json:"revision,string"`
+	Features   []string           `json:"features"`
+	Settings   filestore.Settings `json:"settings"`
+	Recoveries uint64             `json:"recoveries"`
+	Resolved   []Outcome          `json:"resolved"`
+	Levels     []index.Level      `json:"levels"`
 }
 
 // mustMarshal encodes a value of this package that is always valid.

@@ -8,17 +8,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
+
+	"example.com/holdfast/internal/filestore"
 )
 
-// An Owner identifies the writer that holds the store's lock.
-type Owner struct {
-	Token     string    `json:"token"` // empty: the record could not be read
-	PID       int       `json:"pid"`   // informational; never used to decide liveness
-	Host      string    `json:"host"`
-	Boot      string    `json:"boot"` // boot id; empty: unknown
-	Since     time.Time `json:"since"`
-	Uncertain bool      `json:"uncertain"` // the writer recorded an uncertain commit
-}
+type Owner = filestore.Owner
 
 // The lock file holds one owner record of recordSize bytes, always: an object,
 // padded with spaces, and a newline. A writer writes it before its transition and

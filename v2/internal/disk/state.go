@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/index"
 )
@@ -19,7 +20,7 @@ type State struct {
 	Commit     Token
 	Store      Token
 	Revision   uint64
-	Settings   Settings
+	Settings   filestore.Settings
 	Recoveries uint64
 	Resolved   []Outcome
 	Tree       *index.Tree // the records of package core

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 )
 
 // plan is the work that a snapshot calls for.
@@ -82,7 +83,7 @@ func (c *collector) classify(s Snapshot, payloads map[string]*payloadObject) {
 	}
 	for _, name := range s.ObjectNames {
 		if !c.IsObject(name) {
-			_ = c.keep(KeptName, c.objectPath(name), nil) // fails only if given an error
+			_ = c.keep(filestore.KeptName, c.objectPath(name), nil) // fails only if given an error
 			r.Examined++
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 )
 
 const (
@@ -149,9 +150,9 @@ func (c *collector) finishMoves(ctx context.Context, moves []move) (err error) {
 	for _, m := range moves {
 		switch {
 		case errors.Is(m.readErr, errDamaged):
-			err = c.keep(KeptDamaged, c.objectPath(m.name), nil)
+			err = c.keep(filestore.KeptDamaged, c.objectPath(m.name), nil)
 		case m.readErr != nil:
-			err = c.keep(KeptUnreadable, c.objectPath(m.name), m.readErr)
+			err = c.keep(filestore.KeptUnreadable, c.objectPath(m.name), m.readErr)
 		default:
 			c.report.Repacked += int64(m.moved)
 			// A message that was not found may have failed or been

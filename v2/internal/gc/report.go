@@ -5,39 +5,13 @@ import (
 	"errors"
 	"slices"
 	"syscall"
-	"time"
+
+	"example.com/holdfast/internal/filestore"
 )
 
-// Report converts to holdfast.CollectReport, which documents the fields. The
-// Store fills in Deferred, Revision, Holds and LongestHold.
-type Report struct {
-	DryRun, Done, Deferred, OutOfSpace                    bool
-	Revision                                              uint64
-	LiveBytes, ReclaimableBytes, ReserveBytes, FreedBytes int64
-	Objects, Bytes, Temps, TempBytes                      int64
-	LiveObjects, Repacked, Compactions                    int64
-	Kept                                                  []Kept
-	Examined, Total, Holds                                int64
-	LongestHold                                           time.Duration
-}
+type Report = filestore.CollectReport
 
-// Kept counts the entries that were left in place for one reason.
-type Kept struct {
-	Reason string `json:"reason"`
-	Count  int64  `json:"count"`
-	First  string `json:"first"`           // path of the first, relative to the store
-	Error  string `json:"error,omitempty"` // the first error, if any
-}
-
-// Values of Kept.Reason.
-const (
-	KeptName       = "not the name of an object"
-	KeptKind       = "not a directory containing only object files"
-	KeptTemp       = "named like a temporary file, but not a regular file"
-	KeptUnreadable = "cannot be read"
-	KeptRefused    = "cannot be removed"
-	KeptDamaged    = "contains a damaged payload"
-)
+type Kept = filestore.CollectKept
 
 // maxErrors is the number of failed entries at which a collection gives up.
 const maxErrors = 64

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -86,19 +87,19 @@ func (c *collector) removeObject(s State, g garbage) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case isAny(err, fsguard.ErrSymlink, fsguard.ErrNotPlain, fsguard.ErrLinked):
-		return c.keep(KeptKind, path, nil)
+		return c.keep(filestore.KeptKind, path, nil)
 	case err != nil:
-		return c.keep(KeptUnreadable, path, err)
+		return c.keep(filestore.KeptUnreadable, path, err)
 	}
 	defer dir.Close() // nothing to flush
 	if !c.DryRun {
 		for _, file := range files {
 			if err := dir.Remove(file); failed(err) {
-				return c.keep(KeptRefused, path, err)
+				return c.keep(filestore.KeptRefused, path, err)
 			}
 		}
 		if err := s.Objects.RemoveDir(g.name); failed(err) {
-			return c.keep(KeptRefused, path, err)
+			return c.keep(filestore.KeptRefused, path, err)
 		}
 		c.freed(g)
 	}
@@ -115,13 +116,13 @@ func (c *collector) removeTemp(s State, g garbage) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
-		return c.keep(KeptUnreadable, g.name, err)
+		return c.keep(filestore.KeptUnreadable, g.name, err)
 	case !info.Plain():
-		return c.keep(KeptTemp, g.name, nil)
+		return c.keep(filestore.KeptTemp, g.name, nil)
 	}
 	if !c.DryRun {
 		if err := s.Dir.Remove(g.name); failed(err) {
-			return c.keep(KeptRefused, g.name, err)
+			return c.keep(filestore.KeptRefused, g.name, err)
 		}
 		c.freed(g)
 	}

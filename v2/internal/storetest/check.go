@@ -17,6 +17,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -45,10 +46,10 @@ func Allowed(j *explore.Journal, steps int) []int {
 // CollectAll checks that Collect removes all garbage and changes no message.
 func CollectAll(s *holdfast.Store, want string) error {
 	ctx := context.Background()
-	if r, err := s.Collect(ctx, holdfast.CollectOptions{}); err != nil || !r.Done || len(r.Kept) > 0 {
+	if r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); err != nil || !r.Done || len(r.Kept) > 0 {
 		return fmt.Errorf("collect: %+v, %w", r, err)
 	}
-	r, err := s.Verify(ctx, holdfast.VerifyOptions{})
+	r, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{})
 	if err != nil || !r.OK || r.Orphans+r.Temps > 0 {
 		return fmt.Errorf("verify after collecting: %+v, %w", r, err)
 	}
@@ -80,7 +81,7 @@ func CheckCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *explore.Journal)
 		return fmt.Errorf("a created store: %w", err)
 	}
 	switch {
-	case errors.Is(err, holdfast.ErrNoStore):
+	case errors.Is(err, queue.ErrNoStore):
 		s, err = holdfast.Create(ctx, dir, SimOptions(fs))
 	case errors.Is(err, holdfast.ErrInterruptedInit):
 		if _, err := holdfast.Create(ctx, dir, SimOptions(fs)); !errors.Is(err, holdfast.ErrInterruptedInit) {
@@ -93,7 +94,7 @@ func CheckCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *explore.Journal)
 	}
 	defer s.Close()
 	j.Ack("create", nil)
-	report, err := s.Verify(ctx, holdfast.VerifyOptions{})
+	report, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{})
 	if err != nil {
 		return err
 	}
@@ -117,7 +118,7 @@ func MustBeRefused(t *testing.T, dir string, want error, names string) {
 		name string
 		do   func(context.Context, string, *holdfast.Options) (*holdfast.Store, error)
 	}{{"Open", holdfast.Open}, {"OpenReadOnly", holdfast.OpenReadOnly}, {"OpenOrCreate", holdfast.OpenOrCreate}, {"Create", holdfast.Create}, {"ResumeCreate", holdfast.ResumeCreate}} {
-		if want == holdfast.ErrNoStore && strings.Contains(way.name, "Create") && way.name != "ResumeCreate" {
+		if want == queue.ErrNoStore && strings.Contains(way.name, "Create") && way.name != "ResumeCreate" {
 			continue // these would create a store
 		}
 		s, err := way.do(ctx, dir, o)
@@ -131,9 +132,9 @@ func MustBeRefused(t *testing.T, dir string, want error, names string) {
 			WantError(t, way.name, err, want, names)
 		}
 	}
-	report, err := holdfast.VerifyDir(ctx, dir, o, holdfast.VerifyOptions{})
+	report, err := filestore.VerifyDir(ctx, dir, o, filestore.VerifyOptions{})
 	switch {
-	case want != holdfast.ErrCorrupt:
+	case want != queue.ErrCorrupt:
 		WantError(t, "VerifyDir", err, want, names)
 	case err != nil || report.OK || len(report.Faults) != 1:
 		t.Errorf("VerifyDir: %+v, %v", report, err)
@@ -165,7 +166,7 @@ func MustStop(t *testing.T, s *holdfast.Store, lock ExternalLock, want holdfast.
 			t.Errorf("%q does not name the owner and its start time", err)
 		}
 	}
-	st, err := s.Inspect(ctx, holdfast.InspectOptions{Queues: []string{"nothing"}})
+	st, err := filestore.Of(s).Inspect(ctx, filestore.InspectOptions{Queues: []string{"nothing"}})
 	if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != want {
 		t.Errorf("status: %+v %v", st, err)
 	}

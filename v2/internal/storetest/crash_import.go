@@ -3,11 +3,11 @@
 package storetest
 
 import (
-	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/internal/filestore"
 )
 
 // These messages cover every state, and an ID that is both claimed and pending.
 var (
-	ImportFirst  = []holdfast.Imported{ImportedMessage("x", holdfast.ImportedClaimed), ImportedMessage("y", holdfast.ImportedClaimed), ImportedMessage("x", holdfast.ImportedPending)}
-	ImportSecond = []holdfast.Imported{ImportedMessage("f", holdfast.ImportedFailed), ImportedMessage("z", holdfast.ImportedPending)}
+	ImportFirst  = []filestore.Imported{ImportedMessage("x", filestore.ImportedClaimed), ImportedMessage("y", filestore.ImportedClaimed), ImportedMessage("x", filestore.ImportedPending)}
+	ImportSecond = []filestore.Imported{ImportedMessage("f", filestore.ImportedFailed), ImportedMessage("z", filestore.ImportedPending)}
 )

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -33,7 +34,7 @@ func DumpStore(s *holdfast.Store) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	settings, err := s.Settings(ctx)
+	settings, err := filestore.Of(s).Settings(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -39,8 +40,8 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 		}
 	}
 	first := []apiStep{
-		{"create again", func() error { _, err := holdfast.Create(ctx, dir, nil); return mustBe(err, holdfast.ErrExists) }},
-		{"resume", func() error { _, err := holdfast.ResumeCreate(ctx, dir, nil); return mustBe(err, holdfast.ErrExists) }},
+		{"create again", func() error { _, err := holdfast.Create(ctx, dir, nil); return mustBe(err, queue.ErrExists) }},
+		{"resume", func() error { _, err := holdfast.ResumeCreate(ctx, dir, nil); return mustBe(err, queue.ErrExists) }},
 		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", Small("a")); return err }},
 		{"duplicate", func() error { _, err := s.Enqueue(ctx, "mail", Small("a")); return mustBe(err, queue.ErrDuplicate) }},
 		{"without an ID", func() error { _, err := s.Enqueue(ctx, "mail", queue.Message{Payload: []byte(`1`)}); return err }},
@@ -64,7 +65,10 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 			return Second(s.Load(ctx, "mail", held[4].Receipt.ID, queue.LoadOptions{}))
 		}},
 		{"stale", func() error { return mustBe(s.Ack(ctx, held[4].Receipt), queue.ErrStale) }},
-		{"status", func() error { _, err := s.Inspect(ctx, holdfast.InspectOptions{Orphans: true}); return err }},
+		{"status", func() error {
+			_, err := filestore.Of(s).Inspect(ctx, filestore.InspectOptions{Orphans: true})
+			return err
+		}},
 		{"peek", func() error { _, err := s.Peek(ctx, "mail", 5); return err }},
 		{"list", func() error { _, err := s.List(ctx, "mail", queue.ListOptions{}); return err }},
 		{"show", func() error { _, err := s.Show(ctx, "mail", held[4].Receipt.ID); return err }},
@@ -76,21 +80,21 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 	}
 	last := []apiStep{
 		{"clear", func() error { _, err := s.Clear(ctx, "mail", queue.ClearOptions{Leased: true}); return err }},
-		{"set", func() error { return s.Set(ctx, holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}) }},
-		{"settings", func() error { _, err := s.Settings(ctx); return err }},
-		{"verify", func() error { _, err := s.Verify(ctx, holdfast.VerifyOptions{}); return err }},
-		{"backup", func() error { return Second(s.Backup(ctx, dir+"-copy", holdfast.BackupOptions{})) }},
+		{"set", func() error { return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover}) }},
+		{"settings", func() error { _, err := filestore.Of(s).Settings(ctx); return err }},
+		{"verify", func() error { _, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{}); return err }},
+		{"backup", func() error { return Second(filestore.Of(s).Backup(ctx, dir+"-copy", filestore.BackupOptions{})) }},
 		{"restore", func() error {
-			return Second(holdfast.Restore(ctx, dir+"-copy", dir+"-restored", nil, holdfast.RestoreOptions{}))
+			return Second(filestore.Restore(ctx, dir+"-copy", dir+"-restored", nil, filestore.VerifyOptions{}))
 		}},
 		{"restore again", func() error {
-			_, err := holdfast.Restore(ctx, dir+"-copy", dir+"-restored", nil, holdfast.RestoreOptions{})
-			return mustBe(err, holdfast.ErrExists)
+			_, err := filestore.Restore(ctx, dir+"-copy", dir+"-restored", nil, filestore.VerifyOptions{})
+			return mustBe(err, queue.ErrExists)
 		}},
 		{"die inside a commit", func() error { return LeaveDeadOwner(dir) }},
 		{"recover with prior consent", func() error { _, err := s.Enqueue(ctx, "mail", Small("b")); return err }},
 		{"stop at the next", func() error {
-			return errors.Join(s.Set(ctx, holdfast.Settings{OnDeadOwner: holdfast.Stop}), LeaveDeadOwner(dir))
+			return errors.Join(filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.Stop}), LeaveDeadOwner(dir))
 		}},
 		{"refused", func() error { _, err := s.Enqueue(ctx, "mail", Small("c")); return mustBe(err, holdfast.ErrStaleLock) }},
 		{"recover", func() error { _, err := s.Recover(ctx); return err }},
@@ -105,7 +109,7 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 			_, err = reader.Status(ctx, queue.StatusOptions{})
 			return errors.Join(err, reader.Close())
 		}},
-		{"verify from outside", func() error { _, err := holdfast.VerifyDir(ctx, dir, nil, holdfast.VerifyOptions{}); return err }},
+		{"verify from outside", func() error { _, err := filestore.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{}); return err }},
 		{"close again", func() error { return s.Close() }},
 	}
 	for _, step := range slices.Concat(first, leaseSteps(ctx, s, dir), last) {
@@ -167,7 +171,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 		{"reap skips live holders", func() error { return reap(0, "", queue.ReapOptions{}) }},
 		{"reprocess", func() error { return byname.Reprocess(ctx, s, held[1].Receipt.ID, queue.ReprocessOptions{}) }},
 		{"holder", func() error {
-			file, err := s.Holder(ctx)
+			file, err := filestore.Of(s).Holder(ctx)
 			if err != nil {
 				return err
 			}

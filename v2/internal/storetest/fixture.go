@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -62,13 +63,13 @@ func SizedMessage(id string, size int) queue.Message {
 // ImportTime is the enqueue time of imported test messages.
 var ImportTime = time.UnixMilli(1_700_000_000_123)
 
-func ImportedMessage(id string, state holdfast.ImportedState) holdfast.Imported {
-	return holdfast.Imported{ID: id, Payload: []byte(`{"v1":"` + id + `","was":"` + state.String() + `"}`), State: state, Time: ImportTime}
+func ImportedMessage(id string, state filestore.ImportedState) filestore.Imported {
+	return filestore.Imported{ID: id, Payload: []byte(`{"v1":"` + id + `","was":"` + state.String() + `"}`), State: state, Time: ImportTime}
 }
 
-func MustImport(t testing.TB, s *holdfast.Store, name string, x disk.Token, ms ...holdfast.Imported) *holdfast.Import {
+func MustImport(t testing.TB, s *holdfast.Store, name string, x disk.Token, ms ...filestore.Imported) filestore.Import {
 	t.Helper()
-	i, err := s.OpenImport(t.Context(), name, holdfast.ImportToken(x))
+	i, err := filestore.Of(s).OpenImport(t.Context(), name, filestore.ImportToken(x))
 	Must(t, err)
 	if n, err := i.Add(t.Context(), ms...); err != nil || n != len(ms) {
 		t.Fatalf("added %d of %d: %v", n, len(ms), err)

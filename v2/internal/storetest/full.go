@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -76,8 +77,8 @@ func NewFullStore(t *testing.T, o holdfast.Options) *FullStore {
 // an unsynced owner record.
 func (f *FullStore) check(t *testing.T) {
 	t.Helper()
-	verify := func(d *simfs.Disk) holdfast.Report {
-		r, err := holdfast.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), holdfast.VerifyOptions{})
+	verify := func(d *simfs.Disk) filestore.Report {
+		r, err := filestore.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), filestore.VerifyOptions{})
 		if err != nil || !r.OK {
 			t.Errorf("verify: %+v, %v\n%s", r, err, d.Describe())
 		}

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -90,13 +91,13 @@ func OpenSecond(t testing.TB, d *simfs.Disk) *holdfast.Store {
 // MustBeClean verifies the store and checks the amount of garbage.
 func MustBeClean(t testing.TB, s *holdfast.Store, orphans, temps int64) {
 	t.Helper()
-	r, err := s.Verify(t.Context(), holdfast.VerifyOptions{})
+	r, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{})
 	if err != nil || !r.OK || r.Orphans != orphans || r.Temps != temps {
 		t.Errorf("verify: %+v, %v; want a consistent store with %d orphans and %d temps", r, err, orphans, temps)
 	}
 }
 
-func KeptFor(r holdfast.CollectReport, reason string) int64 {
+func KeptFor(r filestore.CollectReport, reason string) int64 {
 	for _, k := range r.Kept {
 		if k.Reason == reason {
 			return k.Count

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -55,7 +56,7 @@ func NewFast(t *testing.T, o *holdfast.Options) *holdfast.Store {
 	d, s := SimStore(t, o)
 	t.Cleanup(func() {
 		Must(t, s.Close())
-		r, err := holdfast.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), holdfast.VerifyOptions{})
+		r, err := filestore.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), filestore.VerifyOptions{})
 		if err != nil || !r.OK || !r.Confirmed {
 			t.Errorf("verify: %+v, %v", r, err)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -55,7 +56,7 @@ func OwnHolders(o **holdfast.Options) *liveness.Registry {
 // MustVerify fails the test if the store has a fault or needs recovery.
 func MustVerify(t testing.TB, dir string) {
 	t.Helper()
-	r, err := holdfast.VerifyDir(context.Background(), dir, nil, holdfast.VerifyOptions{})
+	r, err := filestore.VerifyDir(context.Background(), dir, nil, filestore.VerifyOptions{})
 	Must(t, err)
 	if !r.OK || !r.Confirmed {
 		t.Fatalf("verify: %+v", r)

@@ -40,21 +40,21 @@ func List(h *disk.Handles) (*Listing, error) {
 		switch {
 		case name == disk.ObjectsDir, name == disk.HoldersDir:
 			if !info.Mode.IsDir() {
-				r.addFault("file", name, "is not a directory")
+				addFault(r, "file", name, "is not a directory")
 			}
 		case name == disk.FormatFile, name == disk.StateFile, disk.IsReserve(name):
 			if !info.Plain() {
-				r.addFault("file", name, notPlainFile)
+				addFault(r, "file", name, notPlainFile)
 			}
 		case name == disk.LockFile:
 			if !info.Plain() || lockSize != disk.RecordSize {
-				r.addFault("lock", name, fmt.Sprintf("is not a regular file of %d bytes", disk.RecordSize))
+				addFault(r, "lock", name, fmt.Sprintf("is not a regular file of %d bytes", disk.RecordSize))
 			}
 		case disk.IsTemp(name):
 			r.Temps++
 			r.TempBytes += info.Size
 		default:
-			r.addFault("file", name, unexpectedFile)
+			addFault(r, "file", name, unexpectedFile)
 		}
 	})
 	if err != nil {
@@ -72,7 +72,7 @@ func CheckHolders(namespace fsguard.Dir, r *Report) error {
 	dir, err := namespace.OpenDir(disk.HoldersDir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		r.addFault("file", disk.HoldersDir, "is missing, so a claim cannot record its process")
+		addFault(r, "file", disk.HoldersDir, "is missing, so a claim cannot record its process")
 		return nil
 	case disk.IsAny(err, fsguard.ErrSymlink, fsguard.ErrNotPlain):
 		return nil // List has reported it
@@ -82,9 +82,9 @@ func CheckHolders(namespace fsguard.Dir, r *Report) error {
 	defer dir.Close()
 	return eachEntry(dir, func(name string, info fsguard.Info) {
 		if _, ok := disk.ParseToken(name); !ok {
-			r.addFault("file", disk.HoldersDir+"/"+name, unexpectedFile)
+			addFault(r, "file", disk.HoldersDir+"/"+name, unexpectedFile)
 		} else if !info.Plain() {
-			r.addFault("file", disk.HoldersDir+"/"+name, notPlainFile)
+			addFault(r, "file", disk.HoldersDir+"/"+name, notPlainFile)
 		}
 	})
 }

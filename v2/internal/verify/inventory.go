@@ -40,9 +40,9 @@ func ReadInventory(ctx context.Context, snap *disk.Snapshot) (*Inventory, error)
 	for _, err := range errs {
 		switch corrupt, ok := errors.AsType[*disk.CorruptError](disk.IndexError(err)); {
 		case ok:
-			inv.Report.addFault("index", corrupt.File, corrupt.Reason)
+			addFault(&inv.Report, "index", corrupt.File, corrupt.Reason)
 		case errors.Is(err, queue.ErrUnsafe):
-			inv.Report.addFault("index", disk.ObjectsDir, err.Error())
+			addFault(&inv.Report, "index", disk.ObjectsDir, err.Error())
 		case err != nil:
 			return nil, err
 		}
@@ -76,7 +76,7 @@ func (inv *Inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx
 		inv.Referenced[p.Object] = true
 		if !tx.Hidden(m) {
 			byObject[p.Object] = append(byObject[p.Object], p)
-			r.count(m, snap.Now)
+			count(r, m, snap.Now)
 		}
 	}
 	for _, name := range SortedTokens(byObject) {
@@ -84,7 +84,7 @@ func (inv *Inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx
 		slices.SortFunc(list, func(a, b Payload) int { return cmp.Compare(a.Offset, b.Offset) })
 		for i, p := range list {
 			if indexObjects[name] > 0 || i > 0 && p.Offset-list[i-1].Offset < list[i-1].Size {
-				r.addFault("index", p.Path(), fmt.Sprintf("the payload of %s/%s overlaps other data", p.Queue, p.ID))
+				addFault(r, "index", p.Path(), fmt.Sprintf("the payload of %s/%s overlaps other data", p.Queue, p.ID))
 			}
 			r.PayloadBytes += p.Size
 		}
@@ -93,7 +93,7 @@ func (inv *Inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx
 	return tx.Check()
 }
 
-func (r *Report) count(m core.Ref, now core.Instant) {
+func count(r *Report, m core.Ref, now core.Instant) {
 	switch m.State {
 	case queue.Failed:
 		r.Failed++

@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Options mirrors holdfast.VerifyOptions, which documents the fields.
+// Options mirrors filestore.VerifyOptions, which documents the fields.
 type Options struct {
 	Progress func(done, total int64)
 	Workers  int

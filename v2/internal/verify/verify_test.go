@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -72,18 +73,18 @@ func (f *fixture) editPayload(id string, change func(*core.Payload)) {
 
 // wantFaults verifies the store. Each want is the start of a fault formatted as
 // "code file id". It also checks the progress, and that no file changed.
-func (f *fixture) wantFaults(want ...string) holdfast.Report {
+func (f *fixture) wantFaults(want ...string) filestore.Report {
 	f.Helper()
 	before := disktest.Files(f, f.store.Dir())
 	var last int64
-	r, err := holdfast.VerifyDir(f.Context(), f.store.Dir(), nil, holdfast.VerifyOptions{Workers: 3, Progress: func(done, total int64) {
+	r, err := filestore.VerifyDir(f.Context(), f.store.Dir(), nil, filestore.VerifyOptions{Workers: 3, Progress: func(done, total int64) {
 		if done <= last || done > total {
 			f.Errorf("progress went from %d to %d of %d", last, done, total)
 		}
 		last = done
 	}})
 	must(f, err)
-	matches := func(got holdfast.Fault, want string) bool {
+	matches := func(got filestore.Fault, want string) bool {
 		return strings.HasPrefix(got.Code+" "+got.File+" "+got.ID, want)
 	}
 	if r.OK != (len(want) == 0) || !slices.EqualFunc(r.Faults, want, matches) || last != r.PayloadBytes {
@@ -228,26 +229,26 @@ func TestCommitsContinueButCollectWaits(t *testing.T) {
 		if _, err := s.Clear(ctx, "mail", queue.ClearOptions{}); err != nil {
 			t.Error(err)
 		}
-		if _, err := s.Collect(ctx, holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrDeferred) {
+		if _, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); !errors.Is(err, holdfast.ErrDeferred) {
 			t.Errorf("Collect: %v, want ErrDeferred", err)
 		}
 	})
-	r, err := s.Verify(ctx, holdfast.VerifyOptions{Workers: 1, Progress: func(_, _ int64) { meanwhile() }})
+	r, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{Workers: 1, Progress: func(_, _ int64) { meanwhile() }})
 	if err != nil || !r.OK || r.Messages != 33 {
 		t.Errorf("got %+v, %v; want the revision before Clear", r, err)
 	}
 	cancelled, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if _, err := s.Verify(cancelled, holdfast.VerifyOptions{Progress: func(_, _ int64) { cancel() }}); !errors.Is(err, context.Canceled) {
+	if _, err := filestore.Of(s).Verify(cancelled, filestore.VerifyOptions{Progress: func(_, _ int64) { cancel() }}); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want context.Canceled", err)
 	}
-	must(t, disktest.Err(s.Collect(ctx, holdfast.CollectOptions{})))
+	must(t, disktest.Err(filestore.Of(s).Collect(ctx, filestore.CollectOptions{})))
 }
 
 func TestInvalidWorkers(t *testing.T) {
 	s := newFixture(t).store
 	for _, n := range []int{-1, 65} {
-		if _, err := s.Verify(t.Context(), holdfast.VerifyOptions{Workers: n}); !errors.Is(err, queue.ErrInvalid) {
+		if _, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{Workers: n}); !errors.Is(err, queue.ErrInvalid) {
 			t.Errorf("%d workers: %v, want ErrInvalid", n, err)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // MaxQueues limits label cardinality. Further queues, in name order, are only
@@ -50,7 +50,7 @@ var (
 	ofStore   = family[Sample]("holdfast_")
 	ofFinding = family[queue.Finding]("holdfast_health_", "code", "severity", "queue")
 	ofQueue   = family[queue.QueueStatus]("holdfast_queue_", "queue")
-	ofHandle  = family[holdfast.Stats]("holdfast_handle_")
+	ofHandle  = family[filestore.Stats]("holdfast_handle_")
 )
 
 // A Sample holds the reads of one scrape.
@@ -102,27 +102,27 @@ var queueMetrics = []metric[queue.QueueStatus]{
 	ofQueue("damaged_total", "Messages that failed because of a damaged payload.", func(q queue.QueueStatus) uint64 { return q.Counters.Damaged }),
 }
 
-var handleMetrics = []metric[holdfast.Stats]{
-	ofHandle("calls_total", "Calls that this server's writing handle ran under the store's lock.", func(s holdfast.Stats) uint64 { return s.Calls }),
-	ofHandle("batches_total", "Batches in which those calls ran.", func(s holdfast.Stats) uint64 { return s.Rounds }),
-	ofHandle("largest_batch_calls", "Calls in the largest batch.", func(s holdfast.Stats) uint64 { return s.LargestRound }),
-	ofHandle("commits_total", "Commits by this server.", func(s holdfast.Stats) uint64 { return s.Commits }),
-	ofHandle("retries_total", "Commits retried because disk space ran out.", func(s holdfast.Stats) uint64 { return s.Retries }),
-	ofHandle("uncertain_total", "Commits whose outcome was uncertain.", func(s holdfast.Stats) uint64 { return s.Uncertain }),
-	ofHandle("lock_waits_total", "Times that a lone call had to wait for the lock.", func(s holdfast.Stats) uint64 { return s.LockWaits }),
-	ofHandle("parses_total", "Times that the state was reloaded after another writer's commit.", func(s holdfast.Stats) uint64 { return s.Parses }),
-	ofHandle("syncs_total", "Calls to fsync during commits.", func(s holdfast.Stats) uint64 { return s.Syncs }),
-	ofHandle("written_bytes_total", "Bytes written by commits.", func(s holdfast.Stats) uint64 { return s.BytesWritten }),
-	ofHandle("objects_created_total", "Payload objects created.", func(s holdfast.Stats) uint64 { return s.ObjectsMade }),
-	ofHandle("index_objects_total", "Index segments and manifests written.", func(s holdfast.Stats) uint64 { return s.IndexObjects }),
-	ofHandle("index_reads_total", "Index reads that missed the cache.", func(s holdfast.Stats) uint64 { return s.IndexReads }),
-	ofHandle("last_revision", "The revision of this server's newest commit; 0 before the first.", func(s holdfast.Stats) uint64 { return s.LastRevision }),
+var handleMetrics = []metric[filestore.Stats]{
+	ofHandle("calls_total", "Calls that this server's writing handle ran under the store's lock.", func(s filestore.Stats) uint64 { return s.Calls }),
+	ofHandle("batches_total", "Batches in which those calls ran.", func(s filestore.Stats) uint64 { return s.Rounds }),
+	ofHandle("largest_batch_calls", "Calls in the largest batch.", func(s filestore.Stats) uint64 { return s.LargestRound }),
+	ofHandle("commits_total", "Commits by this server.", func(s filestore.Stats) uint64 { return s.Commits }),
+	ofHandle("retries_total", "Commits retried because disk space ran out.", func(s filestore.Stats) uint64 { return s.Retries }),
+	ofHandle("uncertain_total", "Commits whose outcome was uncertain.", func(s filestore.Stats) uint64 { return s.Uncertain }),
+	ofHandle("lock_waits_total", "Times that a lone call had to wait for the lock.", func(s filestore.Stats) uint64 { return s.LockWaits }),
+	ofHandle("parses_total", "Times that the state was reloaded after another writer's commit.", func(s filestore.Stats) uint64 { return s.Parses }),
+	ofHandle("syncs_total", "Calls to fsync during commits.", func(s filestore.Stats) uint64 { return s.Syncs }),
+	ofHandle("written_bytes_total", "Bytes written by commits.", func(s filestore.Stats) uint64 { return s.BytesWritten }),
+	ofHandle("objects_created_total", "Payload objects created.", func(s filestore.Stats) uint64 { return s.ObjectsMade }),
+	ofHandle("index_objects_total", "Index segments and manifests written.", func(s filestore.Stats) uint64 { return s.IndexObjects }),
+	ofHandle("index_reads_total", "Index reads that missed the cache.", func(s filestore.Stats) uint64 { return s.IndexReads }),
+	ofHandle("last_revision", "The revision of this server's newest commit; 0 before the first.", func(s filestore.Stats) uint64 { return s.LastRevision }),
 }
 
 // A collector reads the store once per scrape and caches nothing.
 type collector struct {
 	sample func() Sample
-	stats  func() holdfast.Stats
+	stats  func() filestore.Stats
 }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
@@ -174,7 +174,7 @@ func flag(b bool) uint64 {
 
 // Handler returns the handler of /metrics. It uses a private registry. stats is nil
 // except on the file engine.
-func Handler(sample func() Sample, stats func() holdfast.Stats) http.Handler {
+func Handler(sample func() Sample, stats func() filestore.Stats) http.Handler {
 	r := prometheus.NewPedanticRegistry()
 	r.MustRegister(collector{sample, stats})
 	return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 4})

@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -71,7 +72,7 @@ func creator(t *testing.T, engine string) func() store {
 		t.Cleanup(func() {
 			defer s.Close()
 			if file, ok := s.(*holdfast.Store); ok {
-				if r, err := holdfast.VerifyDir(ctx, file.Dir(), nil, holdfast.VerifyOptions{}); err != nil || !r.OK {
+				if r, err := filestore.VerifyDir(ctx, file.Dir(), nil, filestore.VerifyOptions{}); err != nil || !r.OK {
 					t.Errorf("verify: %+v, %v", r, err)
 				}
 			} else if err := s.(interface{ Verify(context.Context) error }).Verify(ctx); err != nil {

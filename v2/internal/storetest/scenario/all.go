@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -57,7 +58,7 @@ func withDeadOwner(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 
 // withAutoRecover is withDeadOwner with AutoRecover set.
 func withAutoRecover(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
-	storetest.Must(t, s.Set(t.Context(), holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}))
+	storetest.Must(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
 	withDeadOwner(t, d, s)
 }
 
@@ -132,7 +133,7 @@ var storeScenarios = []Scenario{
 	}},
 	{Name: "set", Setup: storetest.WithThree, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return s.Set(ctx, holdfast.Settings{OnDeadOwner: holdfast.AutoRecover})
+			return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover})
 		},
 	}},
 	{Name: "recover", Setup: withDeadOwner, Steps: []Step{
@@ -145,7 +146,7 @@ var storeScenarios = []Scenario{
 	}},
 	{Name: "collect", Setup: withLittleGarbage, Cold: true, Collects: true, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, _ Receipts) error {
-			r, err := s.Collect(ctx, holdfast.CollectOptions{StepEntries: 2})
+			r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{StepEntries: 2})
 			if err == nil && !r.Done {
 				err = fmt.Errorf("collect did not finish: %+v", r)
 			}

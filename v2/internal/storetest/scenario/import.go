@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
 )
@@ -15,9 +16,9 @@ import (
 // Each step first opens the import, as a resuming process would. Opening an
 // existing import makes no commit.
 
-func importStep(f func(ctx context.Context, i *holdfast.Import) error) Step {
+func importStep(f func(ctx context.Context, i filestore.Import) error) Step {
 	return func(ctx context.Context, s *holdfast.Store, _ Receipts) error {
-		i, err := s.OpenImport(ctx, "mail", holdfast.ImportToken(storetest.NamedToken("import")))
+		i, err := filestore.Of(s).OpenImport(ctx, "mail", filestore.ImportToken(storetest.NamedToken("import")))
 		if err != nil {
 			return err
 		}
@@ -26,8 +27,8 @@ func importStep(f func(ctx context.Context, i *holdfast.Import) error) Step {
 }
 
 // adding returns a step that adds ms and expects n of them to be new.
-func adding(n int, ms ...holdfast.Imported) Step {
-	return importStep(func(ctx context.Context, i *holdfast.Import) error {
+func adding(n int, ms ...filestore.Imported) Step {
+	return importStep(func(ctx context.Context, i filestore.Import) error {
 		got, err := i.Add(ctx, ms...)
 		if err == nil && got != n && got != 0 { // 0 if an uncertain attempt did commit
 			return fmt.Errorf("added %d, want %d", got, n)
@@ -44,14 +45,14 @@ func withImport(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 
 var importScenarios = []Scenario{
 	{Name: "import", Setup: storetest.WithThree, Steps: []Step{
-		importStep(func(context.Context, *holdfast.Import) error { return nil }),
+		importStep(func(context.Context, filestore.Import) error { return nil }),
 		adding(3, storetest.ImportFirst...),
 	}},
 	{Name: "import-close", Setup: withImport, Steps: []Step{
 		adding(2, append(storetest.ImportFirst[:2:2], storetest.ImportSecond...)...),
-		importStep(func(ctx context.Context, i *holdfast.Import) error { return i.Close(ctx) }),
+		importStep(func(ctx context.Context, i filestore.Import) error { return i.Close(ctx) }),
 	}},
 	{Name: "import-abandon", Setup: withImport, Steps: []Step{
-		importStep(func(ctx context.Context, i *holdfast.Import) error { return i.Abandon(ctx) }),
+		importStep(func(ctx context.Context, i filestore.Import) error { return i.Abandon(ctx) }),
 	}},
 }

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -239,7 +240,7 @@ func (c Scenario) Check(fs fsguard.FS, j *explore.Journal, dumps []string) error
 			return fmt.Errorf("recover: %w", err)
 		}
 	}
-	report, err := s.Verify(ctx, holdfast.VerifyOptions{})
+	report, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{})
 	if err != nil || !report.Confirmed || report.OK == c.Damaged {
 		return fmt.Errorf("verify: %+v, %v", report, err)
 	}
@@ -288,7 +289,7 @@ func checkResolve(s *holdfast.Store, j *explore.Journal, found int) error {
 			continue
 		}
 		committed, err := s.Resolve(context.Background(), u)
-		if errors.Is(err, holdfast.ErrUnresolved) {
+		if errors.Is(err, queue.ErrUnresolved) {
 			continue
 		}
 		if err != nil {

@@ -14,7 +14,9 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
 	"example.com/holdfast/v2/internal/storetest/scenario"
@@ -205,7 +207,7 @@ func TestCrashCreate(t *testing.T) {
 // store has no objects, which would also prevent that.
 func TestFaultResumeOfAWholeStore(t *testing.T) {
 	c := scenario.Scenario{Name: "resume-whole", Setup: func(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
-		mustDo(t, s.Set(t.Context(), holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}))
+		mustDo(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
 	}}
 	sc := c.Exploration(t)
 	sc.Run = func(fs fsguard.FS, j *explore.Journal) {
@@ -213,7 +215,7 @@ func TestFaultResumeOfAWholeStore(t *testing.T) {
 		switch {
 		case err == nil:
 			s.Close()
-		case errors.Is(err, holdfast.ErrExists):
+		case errors.Is(err, queue.ErrExists):
 			j.Ack("refused", nil)
 		}
 	}

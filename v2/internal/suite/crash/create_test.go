@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -65,7 +66,7 @@ func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
 			return err
 		}
 		defer s.Close()
-		st, err := s.Inspect(context.Background(), holdfast.InspectOptions{})
+		st, err := filestore.Of(s).Inspect(context.Background(), filestore.InspectOptions{})
 		if err == nil && !st.Confirmed {
 			err = fmt.Errorf("a created store is unconfirmed: %+v", st.Owner)
 		}

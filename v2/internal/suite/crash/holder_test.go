@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -65,7 +66,7 @@ func holderScenario() explore.Scenario {
 			if err != nil {
 				return err
 			}
-			if report, err := s.Verify(context.Background(), holdfast.VerifyOptions{}); err != nil || !report.OK || !report.Confirmed {
+			if report, err := filestore.Of(s).Verify(context.Background(), filestore.VerifyOptions{}); err != nil || !report.OK || !report.Confirmed {
 				return fmt.Errorf("verify: %+v, %v", report, err)
 			}
 			return storetest.ProveUnderLock(s, func(v *liveness.Prover) error {

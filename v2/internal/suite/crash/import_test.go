@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -21,11 +22,11 @@ import (
 
 // importAll runs a whole import. It reports whether that was already closed.
 func importAll(ctx context.Context, s *holdfast.Store) (closed bool, err error) {
-	i, err := s.OpenImport(ctx, "mail", holdfast.ImportToken(storetest.NamedToken("import")))
+	i, err := filestore.Of(s).OpenImport(ctx, "mail", filestore.ImportToken(storetest.NamedToken("import")))
 	if err != nil || i.Closed() {
 		return err == nil, err
 	}
-	for _, ms := range [][]holdfast.Imported{storetest.ImportFirst, storetest.ImportSecond[:1]} {
+	for _, ms := range [][]filestore.Imported{storetest.ImportFirst, storetest.ImportSecond[:1]} {
 		if _, err := i.Add(ctx, ms...); err != nil {
 			return false, err
 		}
@@ -84,7 +85,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 		if _, err := s.Recover(ctx); err != nil {
 			return fmt.Errorf("recover: %w", err)
 		}
-		if report, err := s.Verify(ctx, holdfast.VerifyOptions{}); err != nil || !report.OK {
+		if report, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{}); err != nil || !report.OK {
 			return fmt.Errorf("verify: %+v, %v", report, err)
 		}
 		_, whole := j.Last("imported", explore.Acked)

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -33,7 +34,7 @@ func TestCrashDuringRemoval(t *testing.T) {
 	ctx := t.Context()
 	var resumed atomic.Int64
 	c := scenario.Scenario{Setup: func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
-		mustDo(t, s.Set(ctx, holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}), second(s.EnqueueBatch(ctx, "mail", storetest.Smalls(n))))
+		mustDo(t, filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover}), second(s.EnqueueBatch(ctx, "mail", storetest.Smalls(n))))
 	}, Cold: true, Steps: []scenario.Step{
 		func(ctx context.Context, s *holdfast.Store, _ scenario.Receipts) error {
 			return second(s.Clear(ctx, "mail", queue.ClearOptions{}))
@@ -59,7 +60,7 @@ func TestCrashDuringRemoval(t *testing.T) {
 		if q := status.Queues["mail"]; err != nil || int(q.Pending) != left+1 || int(q.Counters.Cleared) != n-left {
 			return fmt.Errorf("after an enqueue behind %d messages: %+v, %v", left, q, err)
 		}
-		if r, err := s.Verify(ctx, holdfast.VerifyOptions{}); err != nil || !r.OK {
+		if r, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{}); err != nil || !r.OK {
 			return fmt.Errorf("verify: %+v, %v", r, err)
 		}
 		return nil
@@ -94,7 +95,7 @@ func TestDamagedIndexFailsClosed(t *testing.T) {
 				mustDo(t, err)
 				defer s.Close()
 				all := queue.ClaimOptions{Max: 9, WithoutHolder: true}
-				storetest.WantError(t, "claim", second(s.Claim(t.Context(), "mail", all)), holdfast.ErrCorrupt, name)
+				storetest.WantError(t, "claim", second(s.Claim(t.Context(), "mail", all)), queue.ErrCorrupt, name)
 				if !bytes.Equal(storetest.StateTextOf(t, dir), storetest.StateTextOf(t, good)) {
 					t.Error("the refused claim changed the state")
 				}

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -35,7 +36,7 @@ func setupBackup(t testing.TB, d *simfs.Disk) {
 	s, err := holdfast.OpenReadOnly(t.Context(), simDir, tinyCrashOptions(d.Process()))
 	mustDo(t, err)
 	defer s.Close()
-	mustDo(t, second(s.Backup(t.Context(), crashCopy, holdfast.BackupOptions{})))
+	mustDo(t, second(filestore.Of(s).Backup(t.Context(), crashCopy, filestore.BackupOptions{})))
 }
 
 // setupBackupSource creates a store with segments, a lease and a failed message.
@@ -98,12 +99,12 @@ func restoredAs(t testing.TB, setup func(testing.TB, *simfs.Disk), restore func(
 }
 
 func restoreOnDisk(o *holdfast.Options) error {
-	return second(holdfast.Restore(context.Background(), crashCopy, crashRestored, o, holdfast.RestoreOptions{Workers: 1}))
+	return second(filestore.Restore(context.Background(), crashCopy, crashRestored, o, filestore.VerifyOptions{Workers: 1}))
 }
 
 // noStoreYet reports whether err from Open means that no restore has finished.
 func noStoreYet(err error) bool {
-	return errors.Is(err, holdfast.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedRestore)
+	return errors.Is(err, queue.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedRestore)
 }
 
 // checkRestored requires a complete store. If an unacknowledged restore left
@@ -122,7 +123,7 @@ func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *explore.Jou
 			return fmt.Errorf("open: %w", err)
 		}
 		defer s.Close()
-		report, err := s.Verify(context.Background(), holdfast.VerifyOptions{})
+		report, err := filestore.Of(s).Verify(context.Background(), filestore.VerifyOptions{})
 		_, used := j.Last("probe")
 		if err != nil || !report.OK || !report.Confirmed && !used || report.Orphans != 0 && !used || report.Temps != 0 && !used {
 			return fmt.Errorf("verify: %+v, %v", report, err)
@@ -212,7 +213,7 @@ func backupScenario(want string) explore.Scenario {
 			}
 			defer s.Close()
 			j.Begin("backup", nil)
-			if _, err := s.Backup(context.Background(), crashCopy, holdfast.BackupOptions{}); err != nil {
+			if _, err := filestore.Of(s).Backup(context.Background(), crashCopy, filestore.BackupOptions{}); err != nil {
 				j.Fail("backup", err)
 				return
 			}
@@ -224,7 +225,7 @@ func backupScenario(want string) explore.Scenario {
 				return fmt.Errorf("the copied store: %w", err)
 			}
 			defer s.Close()
-			if report, err := s.Verify(context.Background(), holdfast.VerifyOptions{}); err != nil || !report.OK || !report.Confirmed {
+			if report, err := filestore.Of(s).Verify(context.Background(), filestore.VerifyOptions{}); err != nil || !report.OK || !report.Confirmed {
 				return fmt.Errorf("the copied store: %+v, %v", report, err)
 			}
 			if _, again := j.Last("restored", explore.Acked); again {
@@ -232,7 +233,7 @@ func backupScenario(want string) explore.Scenario {
 			}
 			_, acked := j.Last("backup", explore.Acked)
 			err = restoreOnDisk(tinyCrashOptions(fsys))
-			var bad *holdfast.BackupError
+			var bad *filestore.BackupError
 			switch {
 			case err == nil:
 			case acked:

@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -87,7 +88,7 @@ func TestSyncErrorBeforeRename(t *testing.T) {
 		if _, err := s.Enqueue(t.Context(), "mail", small(id)); !errors.Is(err, unix.EIO) || errors.Is(err, queue.ErrUncertain) {
 			t.Fatalf("%d: %v", i, err)
 		}
-		if st, err := s.Inspect(t.Context(), holdfast.InspectOptions{Orphans: true}); err != nil || st.Queues["mail"].Pending != uint64(i) || st.Orphans != 0 {
+		if st, err := filestore.Of(s).Inspect(t.Context(), filestore.InspectOptions{Orphans: true}); err != nil || st.Queues["mail"].Pending != uint64(i) || st.Orphans != 0 {
 			t.Errorf("%d: %+v %v", i, st, err)
 		}
 		if _, err := s.Enqueue(t.Context(), "mail", small(id)); err != nil {
@@ -195,7 +196,7 @@ func tryEnqueue(args []string) error {
 // store has been recovered.
 func TestSyncErrorThenKill(t *testing.T) {
 	t.Parallel()
-	for _, consent := range []holdfast.OnDeadOwner{holdfast.Stop, holdfast.AutoRecover} {
+	for _, consent := range []string{holdfast.Stop, holdfast.AutoRecover} {
 		s, dir := storetest.New(t, &holdfast.Options{OnDeadOwner: consent})
 		ctx := t.Context()
 		p := reexec.Start(t, "die uncertain", dir)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/mount"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -186,7 +187,7 @@ func (f fullFilesystem) mustHold(t *testing.T, s *holdfast.Store, accepted int) 
 	if err != nil || q.Pending != uint64(6+accepted) || q.Processing != 0 || q.Failed != 4 || q.Counters.Completed != 4 {
 		t.Errorf("status: %+v, %v", q, err)
 	}
-	r, err := s.Verify(t.Context(), holdfast.VerifyOptions{})
+	r, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{})
 	if err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
 		t.Errorf("verify: %+v, %v", r, err)
 	}

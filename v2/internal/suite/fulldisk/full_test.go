@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -112,7 +113,7 @@ func TestFreeSpaceFloor(t *testing.T) {
 
 	// The default floor is 8 MiB.
 	f = storetest.NewFullStore(t, holdfast.Options{})
-	f.Disk.SetFree(holdfast.DefaultMinFreeBytes - 1)
+	f.Disk.SetFree(filestore.DefaultMinFreeBytes - 1)
 	f.MustBeFull(t)
 }
 
@@ -153,7 +154,7 @@ func TestFullDiskInOneCommit(t *testing.T) {
 				if err := errs[1]; err != nil {
 					t.Errorf("ack: %v", err)
 				}
-				st, err := f.Inspect(t.Context(), holdfast.InspectOptions{Queues: []string{"mail"}, Orphans: true})
+				st, err := filestore.Of(f).Inspect(t.Context(), filestore.InspectOptions{Queues: []string{"mail"}, Orphans: true})
 				if q := st.Queues["mail"]; err != nil || q.Pending != 4 || q.Processing != 5 || q.Counters.Completed != 1 {
 					t.Errorf("status: %+v, %v", st, err)
 				}

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/mount"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -119,8 +120,8 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 		storetest.Seams(o).Holders.CloseAll()
 	}
 	exhaust()
-	mustDo(t, second(s.Collect(ctx, holdfast.CollectOptions{})))
-	status, err := s.Inspect(ctx, holdfast.InspectOptions{Orphans: true})
+	mustDo(t, second(filestore.Of(s).Collect(ctx, filestore.CollectOptions{})))
+	status, err := filestore.Of(s).Inspect(ctx, filestore.InspectOptions{Orphans: true})
 	if err != nil || status.Orphans != 0 || status.Queues["mail"].Counters.Completed != uint64(len(messages)) {
 		t.Errorf("Status = %+v, %v; want every message completed and collected", status, err)
 	}

@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -84,9 +85,9 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 				mustDo(t, second(s.Update(ctx, changes...)))
 			}
 			before := du(t, dir)
-			dry, err := s.Collect(ctx, holdfast.CollectOptions{DryRun: true})
+			dry, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{DryRun: true})
 			mustDo(t, err)
-			r, err := s.Collect(ctx, holdfast.CollectOptions{})
+			r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{})
 			mustDo(t, err)
 			after, live := du(t, dir), int64(left*(c.size+recordBytes))
 			t.Logf("%d bytes before, %d after, %d live: %+v", before, after, live, r)
@@ -101,7 +102,7 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 					t.Errorf("%s is off by %d", name, off)
 				}
 			}
-			if again, err := s.Collect(ctx, holdfast.CollectOptions{}); err != nil || again.Revision != r.Revision || again.Objects > 0 {
+			if again, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); err != nil || again.Revision != r.Revision || again.Objects > 0 {
 				t.Errorf("second Collect = %+v, %v; want no change", again, err)
 			}
 			storetest.MustBeClean(t, s, 0, 0)
@@ -152,7 +153,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	want := storetest.MustDump(t, s)
 	before, err := sparseEntries(s)
 	mustDo(t, err)
-	if r, err := s.Collect(ctx, holdfast.CollectOptions{}); err != nil || r.Repacked != 3 || r.Compactions == 0 {
+	if r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); err != nil || r.Repacked != 3 || r.Compactions == 0 {
 		t.Fatalf("Collect = %+v, %v; want it to repack and compact", r, err)
 	}
 	if after, err := sparseEntries(s); err != nil || after != before {
@@ -167,7 +168,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 		Run: func(fsys fsguard.FS, j *explore.Journal) {
 			if s, err := open(fsys); err == nil {
 				defer s.Close()
-				if _, err := s.Collect(ctx, holdfast.CollectOptions{}); err == nil {
+				if _, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); err == nil {
 					j.Ack("collect", nil)
 				}
 			}
@@ -178,7 +179,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 				return err
 			}
 			defer s.Close()
-			if r, err := s.Verify(ctx, holdfast.VerifyOptions{}); err != nil || !r.OK {
+			if r, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{}); err != nil || !r.OK {
 				return fmt.Errorf("Verify = %+v, %w", r, err)
 			}
 			if got, err := storetest.DumpStore(s); err != nil || got != want {
@@ -201,7 +202,7 @@ func TestRepackRaces(t *testing.T) {
 		},
 		"replace": func(s *holdfast.Store, r queue.Receipt) error { return s.ReplacePayload(ctx, r, []byte(`"new"`)) },
 		"collect": func(s *holdfast.Store, _ queue.Receipt) error {
-			if _, err := s.Collect(ctx, holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrDeferred) {
+			if _, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); !errors.Is(err, holdfast.ErrDeferred) {
 				return fmt.Errorf("second Collect: %w, want ErrDeferred", err)
 			}
 			return nil
@@ -218,7 +219,7 @@ func TestRepackRaces(t *testing.T) {
 				mustDo(t, err)
 				var want string
 				step = 0
-				mustDo(t, second(s.Collect(ctx, holdfast.CollectOptions{Progress: func(holdfast.CollectReport) {
+				mustDo(t, second(filestore.Of(s).Collect(ctx, filestore.CollectOptions{Progress: func(filestore.CollectReport) {
 					if step++; step == at {
 						mustDo(t, act(other, shown[0].Receipt))
 						want = storetest.MustDump(t, other)
@@ -242,8 +243,8 @@ func TestRepackDuringBackup(t *testing.T) {
 	other := storetest.OpenSecond(t, d)
 	w := &stalledWriter{started: make(chan struct{}), resume: make(chan struct{})}
 	done := make(chan error)
-	r, err := s.Collect(ctx, holdfast.CollectOptions{Progress: func(holdfast.CollectReport) {
-		go func() { done <- second(other.BackupTar(ctx, w, holdfast.BackupOptions{})) }()
+	r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{Progress: func(filestore.CollectReport) {
+		go func() { done <- second(filestore.Of(other).BackupTar(ctx, w, filestore.BackupOptions{})) }()
 		<-w.started
 	}})
 	if !errors.Is(err, holdfast.ErrDeferred) || r.Repacked != 3 {
@@ -251,7 +252,7 @@ func TestRepackDuringBackup(t *testing.T) {
 	}
 	close(w.resume)
 	mustDo(t, <-done)
-	mustDo(t, second(holdfast.RestoreTar(ctx, strings.NewReader(w.text.String()), "/data/restored", storetest.SimOptions(d.Process()), holdfast.RestoreOptions{})))
+	mustDo(t, second(filestore.RestoreTar(ctx, strings.NewReader(w.text.String()), "/data/restored", storetest.SimOptions(d.Process()), filestore.VerifyOptions{})))
 	mustDo(t, storetest.CollectAll(s, storetest.MustDump(t, s)))
 }
 
@@ -282,8 +283,8 @@ func TestRepackKeepsDamagedObject(t *testing.T) {
 	d, s, _ := storetest.SimFixture(t, withSparseObject, index.TinyConfig)
 	path := objectFilePaths(t, d, disk.PayloadFile)[0]
 	d.WriteRaw(path, []byte(strings.Replace(string(d.ReadRaw(path)), "m002", "oops", 1)))
-	r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
-	if err != nil || r.Repacked != 0 || storetest.KeptFor(r, holdfast.KeptDamaged) != 1 || !slices.Equal(objectFilePaths(t, d, disk.PayloadFile), []string{path}) {
+	r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})
+	if err != nil || r.Repacked != 0 || storetest.KeptFor(r, filestore.KeptDamaged) != 1 || !slices.Equal(objectFilePaths(t, d, disk.PayloadFile), []string{path}) {
 		t.Errorf("Collect = %+v, %v; want the object kept and not copied", r, err)
 	}
 }
@@ -295,7 +296,7 @@ func TestCollectStopsAtDamagedSegment(t *testing.T) {
 		d.WriteRaw(path, []byte("damaged"))
 	}
 	w.Arm(faultfs.Plan{})
-	if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrCorrupt) || len(storetest.Removals(w)) > 0 {
+	if r, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{}); !errors.Is(err, queue.ErrCorrupt) || len(storetest.Removals(w)) > 0 {
 		t.Errorf("Collect = %+v, %v; want ErrCorrupt and nothing deleted", r, err)
 	}
 }
@@ -313,7 +314,7 @@ func TestCollectFinishesRemoval(t *testing.T) {
 	_, _ = f.DeleteQueue(t.Context(), "bulk") // commits only its first step
 	f.W.Arm(faultfs.Plan{})
 	f.Disk.SetFree(0)
-	if r, err := f.Collect(t.Context(), holdfast.CollectOptions{}); err != nil || commits < 2 || r.LiveBytes > 16<<10 {
+	if r, err := filestore.Of(f).Collect(t.Context(), filestore.CollectOptions{}); err != nil || commits < 2 || r.LiveBytes > 16<<10 {
 		t.Errorf("Collect = %+v, %v after %d commits; want the queue's space freed", r, err, commits)
 	}
 }
@@ -358,8 +359,8 @@ func drainInRandomOrder(t *testing.T, s *holdfast.Store, n, batch int, exhaust f
 		}
 		return err
 	}
-	collect := func() holdfast.CollectReport {
-		r, err := s.Collect(ctx, holdfast.CollectOptions{})
+	collect := func() filestore.CollectReport {
+		r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{})
 		mustDo(t, err)
 		t.Logf("%d bytes live, %d freed, %d repacked, %d compactions, out of space %v, longest hold %v",
 			r.LiveBytes, r.FreedBytes, r.Repacked, r.Compactions, r.OutOfSpace, r.LongestHold)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -66,7 +67,7 @@ var descriptorCalls = []descriptorCall{
 		switch { // the previous attempt may have made progress
 		case errors.Is(err, holdfast.ErrInterruptedInit):
 			s, err = holdfast.ResumeCreate(ctx, dir+"-new", nil)
-		case errors.Is(err, holdfast.ErrExists):
+		case errors.Is(err, queue.ErrExists):
 			s, err = holdfast.Open(ctx, dir+"-new", nil)
 		}
 		return closing(s, err)
@@ -78,7 +79,7 @@ var descriptorCalls = []descriptorCall{
 		return closing(holdfast.OpenReadOnly(ctx, dir, nil))
 	}},
 	{"verify", 6, func(ctx context.Context, dir string, _ *holdfast.Store, _ queue.Receipt) error {
-		return second(holdfast.VerifyDir(ctx, dir, nil, holdfast.VerifyOptions{}))
+		return second(filestore.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{}))
 	}},
 	{"enqueue", 3, func(ctx context.Context, _ string, s *holdfast.Store, _ queue.Receipt) error {
 		return second(s.Enqueue(ctx, "mail", small("new")))
@@ -97,7 +98,7 @@ var descriptorCalls = []descriptorCall{
 		return second(s.Fail(ctx, held, queue.FailOptions{Cause: "no"}))
 	}},
 	{"status", 1, func(ctx context.Context, _ string, s *holdfast.Store, _ queue.Receipt) error {
-		return second(s.Inspect(ctx, holdfast.InspectOptions{Orphans: true}))
+		return second(filestore.Of(s).Inspect(ctx, filestore.InspectOptions{Orphans: true}))
 	}},
 	{"show", 2, func(ctx context.Context, _ string, s *holdfast.Store, _ queue.Receipt) error {
 		return second(s.Show(ctx, "mail", "b"))

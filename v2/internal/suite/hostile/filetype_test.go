@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -116,7 +117,7 @@ var fileTypeCalls = []struct {
 	do   func(ctx context.Context, dir string, s, reader *holdfast.Store) error
 }{
 	{"status", func(ctx context.Context, _ string, _, reader *holdfast.Store) error {
-		return second(reader.Inspect(ctx, holdfast.InspectOptions{Orphans: true}))
+		return second(filestore.Of(reader).Inspect(ctx, filestore.InspectOptions{Orphans: true}))
 	}},
 	{"show", func(ctx context.Context, _ string, _, reader *holdfast.Store) error {
 		shown, err := reader.Show(ctx, "mail", "a")
@@ -126,7 +127,7 @@ var fileTypeCalls = []struct {
 		return err
 	}},
 	{"verify", func(ctx context.Context, dir string, _, _ *holdfast.Store) error {
-		r, err := holdfast.VerifyDir(ctx, dir, nil, holdfast.VerifyOptions{})
+		r, err := filestore.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{})
 		if err == nil && !r.OK {
 			err = fmt.Errorf("%w: %+v", errFault, r.Faults)
 		}
@@ -179,8 +180,8 @@ func closing(s *holdfast.Store, err error) error {
 // errorName returns a one-word name for err.
 func errorName(err error) string {
 	for word, is := range map[string]error{
-		"unsafe": holdfast.ErrUnsafe, "corrupt": holdfast.ErrCorrupt, "replaced": holdfast.ErrReplaced, "no-store": holdfast.ErrNoStore, "exists": holdfast.ErrExists,
-		"not-empty": holdfast.ErrNotEmpty, "interrupted": holdfast.ErrInterruptedInit, "damage": errDamaged, "fault": errFault, "no-proof": errNoProof,
+		"unsafe": queue.ErrUnsafe, "corrupt": queue.ErrCorrupt, "replaced": queue.ErrReplaced, "no-store": queue.ErrNoStore, "exists": queue.ErrExists,
+		"not-empty": queue.ErrNotEmpty, "interrupted": holdfast.ErrInterruptedInit, "damage": errDamaged, "fault": errFault, "no-proof": errNoProof,
 	} {
 		if errors.Is(err, is) {
 			return word

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/storetest"
@@ -57,52 +58,52 @@ func socketInstead(path, _ string) error {
 
 func badStores() []badStore {
 	bad := []badStore{
-		{"empty state", storetest.EditFile(disk.StateFile, "", ""), holdfast.ErrCorrupt, disk.StateFile},
-		{"foreign state", storetest.EditFile(disk.StateFile, "", `{"jobs":[{"id":1}]}`), holdfast.ErrCorrupt, disk.StateFile},
-		{"state of zeros", storetest.EditFile(disk.StateFile, "", strings.Repeat("\x00", 900)), holdfast.ErrCorrupt, disk.StateFile},
-		{"not JSON", storetest.EditFile(disk.StateFile, "", "hello"), holdfast.ErrCorrupt, disk.StateFile},
-		{"future version", storetest.EditFile(disk.StateFile, `"version":2`, `"version":3`), holdfast.ErrVersion, "version 3"},
-		{"unknown feature", storetest.EditFile(disk.StateFile, `["index-3"]`, `["index-3","wings"]`), holdfast.ErrVersion, `feature "wings"`},
-		{"other protocol", storetest.EditFile(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), holdfast.ErrCorrupt, "fs-safe-xml-queue"},
-		{"duplicate key", storetest.EditFile(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), holdfast.ErrCorrupt, "duplicate"},
-		{"case variant of a key", storetest.EditFile(disk.StateFile, `"recoveries":`, `"Recoveries":`), holdfast.ErrCorrupt, "Recoveries"},
-		{"unknown key", storetest.EditFile(disk.StateFile, `"recoveries":`, `"hedge":0,"recoveries":`), holdfast.ErrCorrupt, `"hedge"`},
-		{"revision that is not canonical", storetest.EditFile(disk.StateFile, `"revision":"`, `"revision":"0`), holdfast.ErrCorrupt, disk.StateFile},
+		{"empty state", storetest.EditFile(disk.StateFile, "", ""), queue.ErrCorrupt, disk.StateFile},
+		{"foreign state", storetest.EditFile(disk.StateFile, "", `{"jobs":[{"id":1}]}`), queue.ErrCorrupt, disk.StateFile},
+		{"state of zeros", storetest.EditFile(disk.StateFile, "", strings.Repeat("\x00", 900)), queue.ErrCorrupt, disk.StateFile},
+		{"not JSON", storetest.EditFile(disk.StateFile, "", "hello"), queue.ErrCorrupt, disk.StateFile},
+		{"future version", storetest.EditFile(disk.StateFile, `"version":2`, `"version":3`), queue.ErrVersion, "version 3"},
+		{"unknown feature", storetest.EditFile(disk.StateFile, `["index-3"]`, `["index-3","wings"]`), queue.ErrVersion, `feature "wings"`},
+		{"other protocol", storetest.EditFile(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), queue.ErrCorrupt, "fs-safe-xml-queue"},
+		{"duplicate key", storetest.EditFile(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), queue.ErrCorrupt, "duplicate"},
+		{"case variant of a key", storetest.EditFile(disk.StateFile, `"recoveries":`, `"Recoveries":`), queue.ErrCorrupt, "Recoveries"},
+		{"unknown key", storetest.EditFile(disk.StateFile, `"recoveries":`, `"hedge":0,"recoveries":`), queue.ErrCorrupt, `"hedge"`},
+		{"revision that is not canonical", storetest.EditFile(disk.StateFile, `"revision":"`, `"revision":"0`), queue.ErrCorrupt, disk.StateFile},
 		{"other store's state", func(t *testing.T, at func(...string) string) {
 			storetest.EditFile(disk.StateFile, `"store":"`+storetest.NamedToken("ours").String(), `"store":"`+storetest.NamedToken("theirs").String())(t, at)
-		}, holdfast.ErrCorrupt, storetest.NamedToken("theirs").String()},
-		{"trailing bytes in the state", storetest.EditFile(disk.StateFile, "\"}\n", "\"}\n{}"), holdfast.ErrCorrupt, "invalid JSON"},
+		}, queue.ErrCorrupt, storetest.NamedToken("theirs").String()},
+		{"trailing bytes in the state", storetest.EditFile(disk.StateFile, "\"}\n", "\"}\n{}"), queue.ErrCorrupt, "invalid JSON"},
 
-		{"empty format", storetest.EditFile(disk.FormatFile, "", ""), holdfast.ErrCorrupt, disk.FormatFile},
-		{"foreign format", storetest.EditFile(disk.FormatFile, "", `{"name":"app","version":"1.0"}`), holdfast.ErrCorrupt, disk.FormatFile},
-		{"format of a future version", storetest.EditFile(disk.FormatFile, `"version":2`, `"version":3`), holdfast.ErrVersion, disk.FormatFile},
-		{"other store's format", storetest.EditFile(disk.FormatFile, storetest.NamedToken("ours").String(), storetest.NamedToken("theirs").String()), holdfast.ErrCorrupt, disk.StateFile},
-		{"case variant in the format", storetest.EditFile(disk.FormatFile, `"store"`, `"Store"`), holdfast.ErrCorrupt, disk.FormatFile},
-		{"duplicate key in the format", storetest.EditFile(disk.FormatFile, `"version":2`, `"version":2,"version":2`), holdfast.ErrCorrupt, disk.FormatFile},
-		{"truncated format", storetest.EditFile(disk.FormatFile, "\"}\n", ""), holdfast.ErrCorrupt, disk.FormatFile},
-		{"oversized format", storetest.EditFile(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), holdfast.ErrCorrupt, disk.FormatFile},
+		{"empty format", storetest.EditFile(disk.FormatFile, "", ""), queue.ErrCorrupt, disk.FormatFile},
+		{"foreign format", storetest.EditFile(disk.FormatFile, "", `{"name":"app","version":"1.0"}`), queue.ErrCorrupt, disk.FormatFile},
+		{"format of a future version", storetest.EditFile(disk.FormatFile, `"version":2`, `"version":3`), queue.ErrVersion, disk.FormatFile},
+		{"other store's format", storetest.EditFile(disk.FormatFile, storetest.NamedToken("ours").String(), storetest.NamedToken("theirs").String()), queue.ErrCorrupt, disk.StateFile},
+		{"case variant in the format", storetest.EditFile(disk.FormatFile, `"store"`, `"Store"`), queue.ErrCorrupt, disk.FormatFile},
+		{"duplicate key in the format", storetest.EditFile(disk.FormatFile, `"version":2`, `"version":2,"version":2`), queue.ErrCorrupt, disk.FormatFile},
+		{"truncated format", storetest.EditFile(disk.FormatFile, "\"}\n", ""), queue.ErrCorrupt, disk.FormatFile},
+		{"oversized format", storetest.EditFile(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), queue.ErrCorrupt, disk.FormatFile},
 
-		{"root that others may write", chmod("..", 0o702), holdfast.ErrUnsafe, "0702"},
-		{"root that the group may write", chmod("..", 0o720), holdfast.ErrUnsafe, "0720"},
-		{"namespace that others may write", chmod("", 0o702), holdfast.ErrUnsafe, disk.NamespaceDir},
-		{"namespace that the group may write", chmod("", 0o770), holdfast.ErrUnsafe, "0770"},
-		{"symlink as the namespace", replaceFile("", symlinkTo), holdfast.ErrUnsafe, disk.NamespaceDir},
-		{"file as the namespace", replaceFile("", fileInstead), holdfast.ErrUnsafe, disk.NamespaceDir},
-		{"no namespace", replaceFile("", nothing), holdfast.ErrNoStore, "store"},
-		{"no root", func(t *testing.T, at func(...string) string) { mustDo(t, os.Rename(at(".."), at("..", "..", "was"))) }, holdfast.ErrNoStore, "store"},
+		{"root that others may write", chmod("..", 0o702), queue.ErrUnsafe, "0702"},
+		{"root that the group may write", chmod("..", 0o720), queue.ErrUnsafe, "0720"},
+		{"namespace that others may write", chmod("", 0o702), queue.ErrUnsafe, disk.NamespaceDir},
+		{"namespace that the group may write", chmod("", 0o770), queue.ErrUnsafe, "0770"},
+		{"symlink as the namespace", replaceFile("", symlinkTo), queue.ErrUnsafe, disk.NamespaceDir},
+		{"file as the namespace", replaceFile("", fileInstead), queue.ErrUnsafe, disk.NamespaceDir},
+		{"no namespace", replaceFile("", nothing), queue.ErrNoStore, "store"},
+		{"no root", func(t *testing.T, at func(...string) string) { mustDo(t, os.Rename(at(".."), at("..", "..", "was"))) }, queue.ErrNoStore, "store"},
 	}
 	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile, disk.ObjectsDir} {
 		bad = append(bad,
-			badStore{"no " + name, replaceFile(name, nothing), holdfast.ErrCorrupt, name + ": missing"},
-			badStore{"symlink as " + name, replaceFile(name, symlinkTo), holdfast.ErrUnsafe, name},
-			badStore{"dangling symlink as " + name, replaceFile(name, danglingLink), holdfast.ErrUnsafe, name},
-			badStore{"FIFO as " + name, replaceFile(name, fifoInstead), holdfast.ErrUnsafe, name},
-			badStore{"socket as " + name, replaceFile(name, socketInstead), holdfast.ErrUnsafe, name},
+			badStore{"no " + name, replaceFile(name, nothing), queue.ErrCorrupt, name + ": missing"},
+			badStore{"symlink as " + name, replaceFile(name, symlinkTo), queue.ErrUnsafe, name},
+			badStore{"dangling symlink as " + name, replaceFile(name, danglingLink), queue.ErrUnsafe, name},
+			badStore{"FIFO as " + name, replaceFile(name, fifoInstead), queue.ErrUnsafe, name},
+			badStore{"socket as " + name, replaceFile(name, socketInstead), queue.ErrUnsafe, name},
 		)
 		if name == disk.ObjectsDir {
-			bad = append(bad, badStore{"file as " + name, replaceFile(name, fileInstead), holdfast.ErrUnsafe, name})
+			bad = append(bad, badStore{"file as " + name, replaceFile(name, fileInstead), queue.ErrUnsafe, name})
 		} else {
-			bad = append(bad, badStore{"directory as " + name, replaceFile(name, dirInstead), holdfast.ErrUnsafe, name})
+			bad = append(bad, badStore{"directory as " + name, replaceFile(name, dirInstead), queue.ErrUnsafe, name})
 		}
 	}
 	return bad
@@ -141,24 +142,24 @@ func TestResumeRefusesForeignFiles(t *testing.T) {
 	for _, c := range []badStore{
 		{"an object", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.Mkdir(at(disk.ObjectsDir, storetest.NamedToken("x").String()), 0o700))
-		}, holdfast.ErrCorrupt, disk.StateFile},
+		}, queue.ErrCorrupt, disk.StateFile},
 		{"a file in holders/", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.WriteFile(at(disk.HoldersDir, storetest.NamedToken("x").String()), nil, 0o600))
-		}, holdfast.ErrCorrupt, disk.StateFile},
+		}, queue.ErrCorrupt, disk.StateFile},
 		{"a foreign file", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.WriteFile(at("notes.txt"), []byte("mine"), 0o600))
-		}, holdfast.ErrCorrupt, "notes.txt"},
-		{"a foreign directory", func(t *testing.T, at func(...string) string) { mustDo(t, os.Mkdir(at("old"), 0o700)) }, holdfast.ErrCorrupt, "old"},
+		}, queue.ErrCorrupt, "notes.txt"},
+		{"a foreign directory", func(t *testing.T, at func(...string) string) { mustDo(t, os.Mkdir(at("old"), 0o700)) }, queue.ErrCorrupt, "old"},
 		{"a directory as the reserve", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.Remove(at(disk.ReserveFile)), os.MkdirAll(at(disk.ReserveFile, "photos"), 0o700))
-		}, holdfast.ErrUnsafe, disk.ReserveFile},
-		{"a symlink as the format", replaceFile(disk.FormatFile, symlinkTo), holdfast.ErrUnsafe, disk.FormatFile},
-		{"a FIFO as the lock", replaceFile(disk.LockFile, fifoInstead), holdfast.ErrUnsafe, disk.LockFile},
-		{"a file as objects/", replaceFile(disk.ObjectsDir, fileInstead), holdfast.ErrUnsafe, disk.ObjectsDir},
-		{"a symlink as holders/", replaceFile(disk.HoldersDir, symlinkTo), holdfast.ErrUnsafe, disk.HoldersDir},
+		}, queue.ErrUnsafe, disk.ReserveFile},
+		{"a symlink as the format", replaceFile(disk.FormatFile, symlinkTo), queue.ErrUnsafe, disk.FormatFile},
+		{"a FIFO as the lock", replaceFile(disk.LockFile, fifoInstead), queue.ErrUnsafe, disk.LockFile},
+		{"a file as objects/", replaceFile(disk.ObjectsDir, fileInstead), queue.ErrUnsafe, disk.ObjectsDir},
+		{"a symlink as holders/", replaceFile(disk.HoldersDir, symlinkTo), queue.ErrUnsafe, disk.HoldersDir},
 		{"a directory named as a temp", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.Mkdir(at(disk.StateTemp(storetest.NamedToken("x"))), 0o700))
-		}, holdfast.ErrUnsafe, disk.StateTemp(storetest.NamedToken("x"))},
+		}, queue.ErrUnsafe, disk.StateTemp(storetest.NamedToken("x"))},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir, at := storetest.CopyOf(t, good)

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/byname"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -68,7 +69,7 @@ func TestLostFiles(t *testing.T) {
 				}
 				switch {
 				case effects == stops:
-					storetest.WantError(t, "open and claim", err, holdfast.ErrCorrupt, filepath.Base(c.path))
+					storetest.WantError(t, "open and claim", err, queue.ErrCorrupt, filepath.Base(c.path))
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))
 					storetest.MustVerify(t, dir)
 					return
@@ -125,7 +126,7 @@ func TestZeroFileSizes(t *testing.T) {
 			if got := storetest.MustDump(t, s); got != dumps[len(c.Steps)] {
 				t.Fatalf("found\n%swant\n%s", got, dumps[len(c.Steps)])
 			}
-			if report, err := s.Verify(t.Context(), holdfast.VerifyOptions{}); err != nil || report.OK == c.Damaged {
+			if report, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{}); err != nil || report.OK == c.Damaged {
 				t.Errorf("verify: %+v, %v", report, err)
 			}
 		})
@@ -162,7 +163,7 @@ func TestReusedInodes(t *testing.T) {
 	}
 	state := d.ReadRaw(storetest.InSim(disk.StateFile))
 	again(storetest.InSim(disk.StateFile), old)
-	storetest.WantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), holdfast.ErrReplaced, disk.StateFile)
+	storetest.WantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), queue.ErrReplaced, disk.StateFile)
 	again(storetest.InSim(disk.StateFile), state)
 	shown, err := s.Show(t.Context(), "mail", "c")
 	mustDo(t, err)
@@ -223,10 +224,10 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				got := storetest.MustDump(t, moved)
 				mustDo(t, moved.Close())
 				switch {
-				case err == nil && got != dumps[1], errors.Is(err, holdfast.ErrReplaced) && got != dumps[0]:
+				case err == nil && got != dumps[1], errors.Is(err, queue.ErrReplaced) && got != dumps[0]:
 					t.Fatalf("swapped before operation %d: returned %v, found\n%s", k, err, got)
-				case err != nil && !errors.Is(err, holdfast.ErrReplaced):
-					t.Fatalf("swapped before operation %d: %v, want %v", k, err, holdfast.ErrReplaced)
+				case err != nil && !errors.Is(err, queue.ErrReplaced):
+					t.Fatalf("swapped before operation %d: %v, want %v", k, err, queue.ErrReplaced)
 				case err != nil:
 					refused++
 				}
@@ -278,7 +279,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 		if w.Count(fsguard.OpReadDir) > 0 {
 			t.Error("a read without orphans listed a directory")
 		}
-		if report, err := s.Verify(t.Context(), holdfast.VerifyOptions{}); err != nil || !report.OK {
+		if report, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{}); err != nil || !report.OK {
 			t.Errorf("verify with %d foreign files: %+v, %v", foreign, report, err)
 		}
 		return ops

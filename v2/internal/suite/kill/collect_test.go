@@ -11,8 +11,8 @@ import (
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
 	"example.com/holdfast/v2/internal/storetest/modeltest"
 )
@@ -58,18 +58,18 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 			t.Fatalf("enqueue %d: acknowledged %v, show %v", i, err == nil, shown)
 		}
 	}
-	r, err := s.Verify(t.Context(), holdfast.VerifyOptions{})
+	r, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{})
 	if err != nil || !r.OK || r.Orphans > int64(len(interrupted)) {
 		t.Errorf("verify after %d interrupted enqueues: %+v %v", len(interrupted), r, err)
 	}
 	if len(stored) == 0 || len(interrupted) == 0 || r.Orphans == 0 {
 		t.Errorf("%d stored, %d interrupted, %d orphans: too few", len(stored), len(interrupted), r.Orphans)
 	}
-	c, err := s.Collect(t.Context(), holdfast.CollectOptions{DryRun: true}) // a real run also repacks
+	c, err := filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{DryRun: true}) // a real run also repacks
 	if err != nil || c.Objects != r.Orphans || c.Bytes != r.OrphanBytes || c.LiveObjects != r.Objects || len(c.Kept) > 0 {
 		t.Errorf("collect: %+v, %v; want the orphans of %+v", c, err, r)
 	}
-	mustDo(t, second(s.Collect(t.Context(), holdfast.CollectOptions{})))
+	mustDo(t, second(filestore.Of(s).Collect(t.Context(), filestore.CollectOptions{})))
 	storetest.MustBeClean(t, s, 0, 0)
 	for _, id := range interrupted {
 		if _, err := history.Perform(t.Context(), s, history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}); err != nil {

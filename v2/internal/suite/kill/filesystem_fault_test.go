@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/mount"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -374,7 +375,7 @@ func checkAfterFault(t *testing.T, m *history.Model, dir string, next history.St
 	}
 	if e.uncertain != nil {
 		committed, err := s.Resolve(t.Context(), e.uncertain)
-		if committed != happened && !errors.Is(err, holdfast.ErrUnresolved) {
+		if committed != happened && !errors.Is(err, queue.ErrUnresolved) {
 			t.Errorf("resolve: %v, %v, committed: %v", committed, err, happened)
 		}
 	}
@@ -393,11 +394,11 @@ func checkAfterFault(t *testing.T, m *history.Model, dir string, next history.St
 
 // recoverAfterCut recovers and verifies s. The owner record is never synced, so
 // temporary files may exist although it is blank.
-func recoverAfterCut(t *testing.T, s *holdfast.Store) holdfast.Report {
+func recoverAfterCut(t *testing.T, s *holdfast.Store) filestore.Report {
 	t.Helper()
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	mustDo(t, err)
-	r, err := s.Verify(t.Context(), holdfast.VerifyOptions{})
+	r, err := filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{})
 	if err != nil || !r.OK || r.Confirmed != st.Confirmed {
 		t.Fatalf("verify: %+v %v, status confirmed %v", r, err, st.Confirmed)
 	}
@@ -405,7 +406,7 @@ func recoverAfterCut(t *testing.T, s *holdfast.Store) holdfast.Report {
 		return r
 	}
 	mustDo(t, second(s.Recover(t.Context())))
-	if r, err = s.Verify(t.Context(), holdfast.VerifyOptions{}); err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
+	if r, err = filestore.Of(s).Verify(t.Context(), filestore.VerifyOptions{}); err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
 		t.Fatalf("verify after the recovery: %+v %v", r, err)
 	}
 	return r

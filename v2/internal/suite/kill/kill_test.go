@@ -21,6 +21,7 @@ import (
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -176,7 +177,7 @@ func TestKillAtRandom(t *testing.T) {
 
 // recoverAfterKill recovers and verifies s after pid died (0: any process). It
 // reports whether recovery was needed.
-func recoverAfterKill(t testing.TB, s *holdfast.Store, pid int) (stale bool, r holdfast.Report) {
+func recoverAfterKill(t testing.TB, s *holdfast.Store, pid int) (stale bool, r filestore.Report) {
 	t.Helper()
 	ctx := t.Context()
 	st, err := s.Status(ctx, queue.StatusOptions{})
@@ -191,7 +192,7 @@ func recoverAfterKill(t testing.TB, s *holdfast.Store, pid int) (stale bool, r h
 			t.Fatalf("recover: %+v %v", r, err)
 		}
 	}
-	if r, err = s.Verify(ctx, holdfast.VerifyOptions{}); err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
+	if r, err = filestore.Of(s).Verify(ctx, filestore.VerifyOptions{}); err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
 		t.Fatalf("verify: %+v %v", r, err)
 	}
 	return !st.Confirmed, r

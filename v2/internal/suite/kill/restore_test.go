@@ -14,7 +14,9 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/backup"
 	"example.com/holdfast/v2/internal/disk"
@@ -34,7 +36,7 @@ func restoreAndDie(args []string) error {
 	}
 	plan := faultfs.StopAfter(n)
 	plan.OnStop = faultfs.KillSelf
-	_, err = holdfast.Restore(context.Background(), args[0], args[1], storetest.Options(seam.Options{FS: faultfs.Wrap(fsguard.OS(), plan)}), holdfast.RestoreOptions{})
+	_, err = filestore.Restore(context.Background(), args[0], args[1], storetest.Options(seam.Options{FS: faultfs.Wrap(fsguard.OS(), plan)}), filestore.VerifyOptions{})
 	if err == nil {
 		fmt.Println("restored")
 	}
@@ -49,7 +51,7 @@ func TestKilledRestore(t *testing.T) {
 	mustEnqueue(t, s, "mail", storetest.Smalls(9)...)
 	mustEnqueue(t, s, "mail", small("one"))
 	copied := filepath.Join(t.TempDir(), "copy")
-	mustDo(t, second(s.Backup(t.Context(), copied, holdfast.BackupOptions{})))
+	mustDo(t, second(filestore.Of(s).Backup(t.Context(), copied, filestore.BackupOptions{})))
 	step := 1
 	if !testrun.Exhaustive() || testrun.RaceDetector() {
 		step = 9
@@ -75,13 +77,13 @@ func TestKilledRestore(t *testing.T) {
 			if backup.RemoveAll(root, disk.RestoringDir) != nil {
 				t.Errorf("operation %d: what is left cannot be removed", n)
 			}
-			mustDo(t, root.Close(), second(holdfast.Restore(t.Context(), copied, dir, nil, holdfast.RestoreOptions{})))
-		case errors.Is(err, holdfast.ErrNoStore):
+			mustDo(t, root.Close(), second(filestore.Restore(t.Context(), copied, dir, nil, filestore.VerifyOptions{})))
+		case errors.Is(err, queue.ErrNoStore):
 			found["nothing"]++
 			if found["interrupted"] > 0 {
 				t.Errorf("operation %d: nothing is left, but an earlier kill left files", n)
 			}
-			mustDo(t, second(holdfast.Restore(t.Context(), copied, dir, nil, holdfast.RestoreOptions{})))
+			mustDo(t, second(filestore.Restore(t.Context(), copied, dir, nil, filestore.VerifyOptions{})))
 		case err != nil:
 			t.Fatalf("operation %d: %v", n, err)
 		default:

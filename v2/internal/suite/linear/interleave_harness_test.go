@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/linearize"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -314,7 +315,7 @@ func (c *interScenario) find(o *holdfast.Options, made int) (*holdfast.Store, er
 	s, err := holdfast.Open(ctx, simDir, o)
 	if c.absent && made == 0 {
 		switch { // no creation was acknowledged
-		case errors.Is(err, holdfast.ErrNoStore):
+		case errors.Is(err, queue.ErrNoStore):
 			s, err = holdfast.Create(ctx, simDir, o)
 		case errors.Is(err, holdfast.ErrInterruptedInit):
 			s, err = holdfast.ResumeCreate(ctx, simDir, o)
@@ -335,7 +336,7 @@ func (c *interScenario) find(o *holdfast.Options, made int) (*holdfast.Store, er
 			return nil, fmt.Errorf("recover: %w", err)
 		}
 	}
-	report, err := s.Verify(ctx, holdfast.VerifyOptions{})
+	report, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{})
 	if err != nil || !report.OK || !report.Confirmed {
 		return nil, fmt.Errorf("verify: %+v, %v", report, err)
 	}

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -25,7 +26,7 @@ import (
 func collects(c *interClient) {
 	for {
 		c.step("collect")
-		r, err := c.store.Collect(context.Background(), holdfast.CollectOptions{StepEntries: 1})
+		r, err := filestore.Of(c.store).Collect(context.Background(), filestore.CollectOptions{StepEntries: 1})
 		switch {
 		case c.Dead():
 			return
@@ -98,7 +99,7 @@ func creates(c *interClient) {
 		s, err = holdfast.ResumeCreate(ctx, simDir, c.options())
 	}
 	made := err == nil
-	if errors.Is(err, holdfast.ErrExists) {
+	if errors.Is(err, queue.ErrExists) {
 		s, err = holdfast.Open(ctx, simDir, c.options())
 	}
 	switch {

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/simfs"
 	simulation "example.com/holdfast/internal/enginetest/liveness"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/index"
@@ -73,7 +74,7 @@ func (m *simulatedMachine) RefuseRecovery() error {
 		return err
 	}
 	defer s.Close()
-	return s.Set(context.Background(), holdfast.Settings{OnDeadOwner: holdfast.Stop})
+	return filestore.Of(s).Set(context.Background(), filestore.Settings{OnDeadOwner: holdfast.Stop})
 }
 
 // A seededReader returns reproducible bytes. It is safe for concurrent use.

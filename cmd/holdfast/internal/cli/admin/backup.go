@@ -17,8 +17,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // BackupCommand returns the backup command.
@@ -42,10 +42,10 @@ payload. To use a backup, run "holdfast restore".`,
 			defer sess.WatchLock(ctx)()
 			o := sess.Options() // wait for the lock: copy only confirmed state
 			return session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.FileStore) error {
-				var b holdfast.BackupOptions
+				var b filestore.BackupOptions
 				var finish func()
 				b.Progress, finish = sess.Progress()
-				var r holdfast.BackupReport
+				var r filestore.BackupReport
 				var err error
 				if to == "-" {
 					r, err = backupStream(ctx, sess, s, b)
@@ -64,7 +64,7 @@ payload. To use a backup, run "holdfast restore".`,
 
 // backupStream writes a tar backup to stdout. A write error is reported as an
 // incomplete backup, not as a problem with the store.
-func backupStream(ctx context.Context, sess *session.Session, s session.FileStore, o holdfast.BackupOptions) (holdfast.BackupReport, error) {
+func backupStream(ctx context.Context, sess *session.Session, s session.FileStore, o filestore.BackupOptions) (filestore.BackupReport, error) {
 	out := &errorWriter{w: sess.Stdout}
 	w := bufio.NewWriterSize(out, 64<<10)
 	r, err := s.BackupTar(ctx, w, o)
@@ -106,13 +106,13 @@ func explainBackupError(sess *session.Session, err error, to string) error {
 		return clierr.With(err, clierr.Details{Advice: "delete the incomplete backup and choose a disk with more space", Path: to})
 	case to != "-" && errors.Is(err, syscall.EROFS):
 		return clierr.With(err, clierr.Details{Advice: "choose a writable directory", Path: to})
-	case errors.Is(err, holdfast.ErrNotEmpty), errors.Is(err, holdfast.ErrUnsafe) && to != "-":
+	case errors.Is(err, queue.ErrNotEmpty), errors.Is(err, queue.ErrUnsafe) && to != "-":
 		return clierr.With(err, clierr.Details{Advice: "choose another directory", Path: to})
 	}
 	return err
 }
 
-func printBackup(sess *session.Session, r holdfast.BackupReport, to string) error {
+func printBackup(sess *session.Session, r filestore.BackupReport, to string) error {
 	if to == "-" {
 		if sess.JSON {
 			sess.ErrJSON(r)

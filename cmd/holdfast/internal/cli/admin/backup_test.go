@@ -12,12 +12,12 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/internal/filestore"
 )
 
 type restoredLine struct {
 	Dir string `json:"dir"`
-	holdfast.Restored
+	filestore.Restored
 }
 
 // Covers directory and tar backups, and the error code of each refusal.
@@ -29,7 +29,7 @@ func TestBackupAndRestore(t *testing.T) {
 	dir := t.TempDir()
 	copied, tape := filepath.Join(dir, "copy"), filepath.Join(dir, "copy.tar")
 
-	b := clitest.Decode[holdfast.BackupReport](t, s.Must("backup", copied, "--json"))
+	b := clitest.Decode[filestore.BackupReport](t, s.Must("backup", copied, "--json"))
 	if b.Messages != 2 || b.Files != 4 || b.Bytes == 0 {
 		t.Errorf("%+v", b)
 	}
@@ -37,7 +37,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Errorf("second backup: %+v", got)
 	}
 	got := s.Run("backup", "-", "--json")
-	if got.Code != 0 || clitest.Decode[holdfast.BackupReport](t, got.Err).Store != b.Store || os.WriteFile(tape, []byte(got.Out), 0o600) != nil {
+	if got.Code != 0 || clitest.Decode[filestore.BackupReport](t, got.Err).Store != b.Store || os.WriteFile(tape, []byte(got.Out), 0o600) != nil {
 		t.Fatalf("as a stream: %d, %s", got.Code, got.Err)
 	}
 	if got := (&clitest.Runner{T: t, Dir: s.Dir, TTY: true}).Run("backup", "-"); got.Code != clierr.ExitUsage || got.Out != "" {

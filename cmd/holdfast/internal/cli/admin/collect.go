@@ -10,12 +10,12 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/internal/filestore"
 )
 
 // CollectCommand returns the collect command.
 func CollectCommand(sess *session.Session) *cobra.Command {
-	var o holdfast.CollectOptions
+	var o filestore.CollectOptions
 	cmd := &cobra.Command{
 		Use:   "collect",
 		Short: "Free the disk space of finished messages",
@@ -42,9 +42,9 @@ a backup or verify is running.`,
 	return cmd
 }
 
-func collect(ctx context.Context, sess *session.Session, s session.Store, o holdfast.CollectOptions) error {
+func collect(ctx context.Context, sess *session.Session, s session.Store, o filestore.CollectOptions) error {
 	if !sess.JSON && sess.IsTerminal(sess.Stderr) {
-		o.Progress = func(r holdfast.CollectReport) {
+		o.Progress = func(r filestore.CollectReport) {
 			fmt.Fprintf(sess.Stderr, "\r%d of %d examined, %d bytes to free so far\x1b[K", r.Examined, r.Total, r.Bytes+r.TempBytes)
 		}
 	}
@@ -61,7 +61,7 @@ func collect(ctx context.Context, sess *session.Session, s session.Store, o hold
 	return err
 }
 
-func printCollected(sess *session.Session, r holdfast.CollectReport) {
+func printCollected(sess *session.Session, r filestore.CollectReport) {
 	if sess.JSON {
 		sess.PrintJSON(r)
 		return

@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
-	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/internal/filestore"
 )
 
 // settled makes two orphans: the payloads of messages that were acked.
@@ -55,7 +55,7 @@ func TestCollect(t *testing.T) {
 	if !maps.Equal(before, clitest.TreeOf(t, s.Dir)) {
 		t.Error("a dry run changed the store")
 	}
-	r := clitest.Decode[holdfast.CollectReport](t, s.Must("collect", "--json"))
+	r := clitest.Decode[filestore.CollectReport](t, s.Must("collect", "--json"))
 	if !r.Done || r.Objects != 2 || r.Bytes != 24 || r.LiveObjects != 1 || r.Kept == nil {
 		t.Errorf("collect: %+v", r)
 	}
@@ -87,7 +87,7 @@ func TestCollectKeepsAndDefers(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := s.Refused(clierr.ExitRefused, "deferred", "collect")
-	if r := clitest.Decode[holdfast.CollectReport](t, got.Out); !r.Deferred || r.Objects > 0 {
+	if r := clitest.Decode[filestore.CollectReport](t, got.Out); !r.Deferred || r.Objects > 0 {
 		t.Errorf("collect: %+v", r)
 	}
 	if err := unix.Flock(int(d.Fd()), unix.LOCK_UN); err != nil {

@@ -70,12 +70,12 @@ type initCommand struct {
 
 // initLine is the JSON output of init.
 type initLine struct {
-	Dir         string               `json:"dir,omitempty"`
-	URL         string               `json:"url,omitempty"`
-	Store       string               `json:"store"`
-	OnDeadOwner holdfast.OnDeadOwner `json:"on_dead_owner,omitempty"`
-	Resumed     bool                 `json:"resumed"`
-	Created     bool                 `json:"created"`
+	Dir         string `json:"dir,omitempty"`
+	URL         string `json:"url,omitempty"`
+	Store       string `json:"store"`
+	OnDeadOwner string `json:"on_dead_owner,omitempty"`
+	Resumed     bool   `json:"resumed"`
+	Created     bool   `json:"created"`
 }
 
 func (c *initCommand) print(s session.Store, verb string, line initLine) {
@@ -95,7 +95,7 @@ func (c *initCommand) print(s session.Store, verb string, line initLine) {
 // createDirectory creates a file store.
 func (c *initCommand) createDirectory(ctx context.Context) error {
 	o, why := c.Options(), ""
-	o.OnDeadOwner = cmp.Or(holdfast.OnDeadOwner(c.policy), holdfast.Stop)
+	o.OnDeadOwner = cmp.Or(c.policy, holdfast.Stop)
 	if c.policy == "" && c.InTermux() {
 		o.OnDeadOwner, why = holdfast.AutoRecover, ", the default under Termux"
 	}

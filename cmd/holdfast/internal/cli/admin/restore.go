@@ -14,12 +14,14 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
 // RestoreCommand returns the restore command.
 func RestoreCommand(sess *session.Session) *cobra.Command {
-	var r holdfast.RestoreOptions
+	var r filestore.VerifyOptions
 	cmd := &cobra.Command{
 		Use:   "restore BACKUP|-",
 		Short: "Create a store from a backup",
@@ -38,7 +40,7 @@ or processing at the time are delivered again, and old receipts do not work.`,
 			out, err := restoreFrom(cmd.Context(), sess, args[0], o, r)
 			finish()
 			switch {
-			case errors.Is(err, holdfast.ErrNotEmpty), errors.Is(err, holdfast.ErrExists):
+			case errors.Is(err, queue.ErrNotEmpty), errors.Is(err, queue.ErrExists):
 				return clierr.With(err, clierr.Details{Advice: "choose a new directory with --store"})
 			case errors.Is(err, holdfast.ErrBackup) && args[0] != "-":
 				return clierr.With(err, clierr.Details{Path: args[0], Advice: notBackupAdvice(args[0])})
@@ -62,30 +64,30 @@ func notBackupAdvice(from string) string {
 	return ""
 }
 
-func restoreFrom(ctx context.Context, sess *session.Session, from string, o *holdfast.Options, r holdfast.RestoreOptions) (holdfast.Restored, error) {
+func restoreFrom(ctx context.Context, sess *session.Session, from string, o *holdfast.Options, r filestore.VerifyOptions) (filestore.Restored, error) {
 	if from == "-" {
-		return holdfast.RestoreTar(ctx, sess.In, sess.Dir, o, r)
+		return filestore.RestoreTar(ctx, sess.In, sess.Dir, o, r)
 	}
 	info, err := os.Stat(from)
 	if err != nil {
-		return holdfast.Restored{}, clierr.With(err, clierr.Details{Path: from, Advice: "check the path of the backup"})
+		return filestore.Restored{}, clierr.With(err, clierr.Details{Path: from, Advice: "check the path of the backup"})
 	}
 	if info.IsDir() {
-		return holdfast.Restore(ctx, from, sess.Dir, o, r)
+		return filestore.Restore(ctx, from, sess.Dir, o, r)
 	}
 	f, err := os.Open(from)
 	if err != nil {
-		return holdfast.Restored{}, err
+		return filestore.Restored{}, err
 	}
 	defer f.Close()
-	return holdfast.RestoreTar(ctx, io.Reader(f), sess.Dir, o, r)
+	return filestore.RestoreTar(ctx, io.Reader(f), sess.Dir, o, r)
 }
 
-func printRestored(sess *session.Session, r holdfast.Restored) {
+func printRestored(sess *session.Session, r filestore.Restored) {
 	if sess.JSON {
 		sess.PrintJSON(struct {
 			Dir string `json:"dir"`
-			holdfast.Restored
+			filestore.Restored
 		}{sess.Dir, r})
 		return
 	}

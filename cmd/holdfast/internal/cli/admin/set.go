@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
 	holdfast "example.com/holdfast/v2"
@@ -56,7 +57,7 @@ is right now and was ahead when the store was created, use --accept-clock.`,
 				return clierr.With(clierr.Usagef("a setting is NAME=VALUE; name a queue with --queue"), clierr.Details{Run: sess.Repeat(args[1:], "queue", args[0])})
 			}
 			for _, arg := range args {
-				if err := applySetting(&holdfast.Settings{}, arg); err != nil {
+				if err := applySetting(&filestore.Settings{}, arg); err != nil {
 					return err
 				}
 			}
@@ -113,7 +114,7 @@ func acceptClock(ctx context.Context, sess *session.Session) error {
 
 var queueSettings = []string{"failed_namespace", "retention", "concurrency", "rate"}
 
-func applySetting(set *holdfast.Settings, arg string) error {
+func applySetting(set *filestore.Settings, arg string) error {
 	name, value, ok := strings.Cut(arg, "=")
 	if slices.Contains(queueSettings, name) {
 		return clierr.Usagef("%s is a queue setting; name the queue with --queue", name)
@@ -121,7 +122,7 @@ func applySetting(set *holdfast.Settings, arg string) error {
 	if !ok || name != "on_dead_owner" {
 		return clierr.Usagef("unknown store setting %q; use on_dead_owner=stop or on_dead_owner=recover, or name a queue with --queue", arg)
 	}
-	switch v := holdfast.OnDeadOwner(value); v {
+	switch v := value; v {
 	case holdfast.Stop, holdfast.AutoRecover:
 		set.OnDeadOwner = v
 		return nil
@@ -129,7 +130,7 @@ func applySetting(set *holdfast.Settings, arg string) error {
 	return clierr.Usagef("on_dead_owner=%s: must be stop or recover", value)
 }
 
-func printSettings(sess *session.Session, set holdfast.Settings) {
+func printSettings(sess *session.Session, set filestore.Settings) {
 	if sess.JSON {
 		sess.PrintJSON(set)
 		return

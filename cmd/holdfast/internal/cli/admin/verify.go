@@ -15,13 +15,13 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // VerifyCommand returns the verify command.
 func VerifyCommand(sess *session.Session) *cobra.Command {
-	var v holdfast.VerifyOptions
+	var v filestore.VerifyOptions
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Check a store for damage",
@@ -48,7 +48,7 @@ prevented the check.`,
 			printReport(cmd.Context(), sess, r)
 			if !r.OK || len(r.Faults) > 0 {
 				err := fmt.Errorf("%w (%d found)", clierr.ErrFaults, len(r.Faults))
-				if !wasReadable(r) || slices.ContainsFunc(r.Faults, func(f holdfast.Fault) bool { return f.Code == "index" }) {
+				if !wasReadable(r) || slices.ContainsFunc(r.Faults, func(f filestore.Fault) bool { return f.Code == "index" }) {
 					return clierr.With(err, clierr.Details{Advice: clierr.NoRepair})
 				}
 				return err
@@ -60,13 +60,13 @@ prevented the check.`,
 	return cmd
 }
 
-func printReport(ctx context.Context, sess *session.Session, r holdfast.Report) {
+func printReport(ctx context.Context, sess *session.Session, r filestore.Report) {
 	if sess.JSON {
 		if r.Faults == nil {
-			r.Faults = []holdfast.Fault{}
+			r.Faults = []filestore.Fault{}
 		}
 		if r.Orphaned == nil {
-			r.Orphaned = []holdfast.Orphan{}
+			r.Orphaned = []filestore.Orphan{}
 		}
 		sess.PrintJSON(r)
 		return
@@ -113,24 +113,24 @@ func printReport(ctx context.Context, sess *session.Session, r holdfast.Report) 
 }
 
 // wasReadable reports whether verify could read the store's state.
-func wasReadable(r holdfast.Report) bool { return r.OK || r.Store != "" }
+func wasReadable(r filestore.Report) bool { return r.OK || r.Store != "" }
 
 // A verifier is a store that returns its first fault as an error.
 type verifier interface{ Verify(context.Context) error }
 
 // verifyDatabase checks a SQLite or Redis store. Its JSON output has the fields
-// of holdfast.Report that do not describe files.
+// of filestore.Report that do not describe files.
 func verifyDatabase(ctx context.Context, sess *session.Session) error {
 	var r struct {
-		OK         bool             `json:"ok"`
-		Faults     []holdfast.Fault `json:"faults"`
-		Store      string           `json:"store"`
-		Revision   uint64           `json:"revision"`
-		Confirmed  bool             `json:"confirmed"`
-		Messages   uint64           `json:"messages"`
-		Processing uint64           `json:"processing"`
-		Overdue    uint64           `json:"overdue"`
-		Failed     uint64           `json:"failed"`
+		OK         bool              `json:"ok"`
+		Faults     []filestore.Fault `json:"faults"`
+		Store      string            `json:"store"`
+		Revision   uint64            `json:"revision"`
+		Confirmed  bool              `json:"confirmed"`
+		Messages   uint64            `json:"messages"`
+		Processing uint64            `json:"processing"`
+		Overdue    uint64            `json:"overdue"`
+		Failed     uint64            `json:"failed"`
 	}
 	err := sess.WithReadOnly(ctx, func(s session.Store) error {
 		r.Store = s.ID()
@@ -149,11 +149,11 @@ func verifyDatabase(ctx context.Context, sess *session.Session) error {
 	})
 	switch {
 	case err == nil:
-		r.OK, r.Faults = true, []holdfast.Fault{}
+		r.OK, r.Faults = true, []filestore.Fault{}
 	case errors.Is(err, queue.ErrDamaged):
-		r.Faults = []holdfast.Fault{{Code: "payload", Reason: err.Error()}}
+		r.Faults = []filestore.Fault{{Code: "payload", Reason: err.Error()}}
 	case errors.Is(err, queue.ErrCorrupt):
-		r.Faults = []holdfast.Fault{{Code: "state", Reason: err.Error()}}
+		r.Faults = []filestore.Fault{{Code: "state", Reason: err.Error()}}
 	default:
 		return err
 	}

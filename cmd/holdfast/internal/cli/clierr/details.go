@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"strings"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // CountsText lists the nonzero message counts. Overdue messages also count as
@@ -89,7 +89,7 @@ func DetailsOf(err error) Details {
 	if errors.As(err, &lost) {
 		f.Queue, f.ID = lost.Queue, lost.ID
 	}
-	var importing *holdfast.ImportingError
+	var importing *filestore.ImportingError
 	if errors.As(err, &importing) {
 		f.Queue = importing.Queue
 	}

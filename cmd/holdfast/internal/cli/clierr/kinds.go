@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/listen"
 	"example.com/holdfast/cmd/holdfast/internal/storecopy"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
@@ -112,7 +113,7 @@ var Kinds = []Kind{
 	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect {store}"},
 	{queue.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
 	{queue.ErrImporting, "importing", ExitRefused, "holdfast status {queue} {store}"},
-	{holdfast.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} {store}"},
+	{core.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} {store}"},
 
 	{queue.ErrInvalidName, "invalid_name", ExitUsage, "{command} --help"},
 	{queue.ErrInvalidPayload, "invalid_payload", ExitUsage, "{command} --help"},
@@ -184,7 +185,7 @@ const NoRepair = "this cannot be repaired; restore a backup into a new directory
 
 // AdviceFor returns advice to print instead of a command, or "".
 func AdviceFor(k Kind, err error) string {
-	if _, ok := errors.AsType[*holdfast.RecoverySpaceError](err); ok {
+	if _, ok := errors.AsType[*filestore.RecoverySpaceError](err); ok {
 		return "then try again" // the error already says to free space
 	}
 	switch k.Err {

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
@@ -38,10 +39,10 @@ func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
 		{&queue.BatchError{Refused: []queue.Refusal{{Err: queue.ErrDuplicate}}}, "duplicate", 5},
 		{&queue.UncertainError{Err: fs.ErrClosed}, "uncertain", 3},
 		{&holdfast.StaleLockError{}, "stale_lock", 3},
-		{&holdfast.BackupError{Err: holdfast.ErrCorrupt}, "bad_backup", 5},
-		{&holdfast.CorruptError{}, "corrupt", 3},
-		{&holdfast.CorruptError{Err: holdfast.ErrVersion}, "version", 3},
-		{&holdfast.ImportingError{}, "importing", 5},
+		{&filestore.BackupError{Err: queue.ErrCorrupt}, "bad_backup", 5},
+		{&queue.CorruptError{}, "corrupt", 3},
+		{&queue.CorruptError{Err: queue.ErrVersion}, "version", 3},
+		{&filestore.ImportingError{}, "importing", 5},
 		{&migrate.LocksError{}, "v1_locked", 3},
 		{&migrate.RecordsError{}, "v1_ambiguous", 3},
 		{&migrate.ProblemsError{What: migrate.ErrUnimportable, Problems: []migrate.Problem{{Err: queue.ErrTooLarge}}}, "unimportable", 2},
@@ -135,7 +136,7 @@ func TestWorstExitCode(t *testing.T) {
 func TestFullStoreSuggestsHealthUnlessRecoveryFailed(t *testing.T) {
 	for err, want := range map[error]bool{
 		queue.ErrFull: true,
-		&holdfast.RecoverySpaceError{Err: queue.ErrFull}: false,
+		&filestore.RecoverySpaceError{Err: queue.ErrFull}: false,
 	} {
 		k := KindOf(err)
 		if got := AdviceFor(k, err) == "" && strings.HasPrefix(k.Next, "holdfast health"); got != want {

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -75,17 +76,17 @@ type UnconfirmedStore struct {
 	Owner *holdfast.Owner
 }
 
-func (l *UnconfirmedStore) Settings(context.Context) (holdfast.Settings, error) {
-	return holdfast.Settings{}, nil
+func (l *UnconfirmedStore) Settings(context.Context) (filestore.Settings, error) {
+	return filestore.Settings{}, nil
 }
 
 func (l *UnconfirmedStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
 	return queue.Status{Revision: 7, Queues: map[string]queue.QueueStatus{"chat": {}}}, nil
 }
 
-func (l *UnconfirmedStore) Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error) {
+func (l *UnconfirmedStore) Inspect(ctx context.Context, o filestore.InspectOptions) (filestore.Inspection, error) {
 	st, err := l.Status(ctx, queue.StatusOptions{Queues: o.Queues})
-	return holdfast.Inspection{Status: st, Owner: l.Owner}, err
+	return filestore.Inspection{Status: st, Owner: l.Owner}, err
 }
 
 func (l *UnconfirmedStore) List(context.Context, string, queue.ListOptions) (queue.Page, error) {

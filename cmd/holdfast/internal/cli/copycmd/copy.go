@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/storecopy"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -111,7 +112,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 	report, err := storecopy.Copy(ctx, side(source), side(target), storecopy.Options{
 		Restart: c.restart, Progress: c.progress,
 		Recover: func(ctx context.Context) (err error) {
-			if file, ok := target.(session.FileStore); ok {
+			if file, ok := filestore.As(target); ok {
 				_, err = file.Recover(ctx)
 			}
 			return err

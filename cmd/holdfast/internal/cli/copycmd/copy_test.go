@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/storecopy"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/filestore"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -97,7 +98,7 @@ func TestRemedies(t *testing.T) {
 		s, err := holdfast.Open(t.Context(), f.from, nil)
 		f.check(err)
 		defer s.Close()
-		_, err = s.OpenImport(t.Context(), "old", holdfast.NewImportToken())
+		_, err = filestore.Of(s).OpenImport(t.Context(), "old", filestore.NewImportToken())
 		f.check(err)
 		f.copy(clierr.ExitRefused, "import-v1", "--yes")
 		f.Run("import-v1", "--abandon", "--queue", "old")

@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -201,11 +202,11 @@ func (d *demo) finish(ctx context.Context) error {
 
 // verify checks the store and compares it with the ledger.
 func (d *demo) verify(ctx context.Context) error {
-	st, err := d.s.Inspect(ctx, holdfast.InspectOptions{})
+	st, err := d.s.Inspect(ctx, filestore.InspectOptions{})
 	if err != nil {
 		return err
 	}
-	r, err := d.sess.Engine.Verify(ctx, d.sess.Dir, d.sess.Options(), holdfast.VerifyOptions{})
+	r, err := d.sess.Engine.Verify(ctx, d.sess.Dir, d.sess.Options(), filestore.VerifyOptions{})
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/doctor"
 	"example.com/holdfast/cmd/holdfast/internal/doctor/steps"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -127,9 +128,9 @@ func (c *powerChecker) readStore(ctx context.Context) error {
 		seen, err = steps.Read(ctx, s)
 		return err
 	})
-	var report holdfast.Report
+	var report filestore.Report
 	if err == nil {
-		report, err = c.sess.Engine.Verify(ctx, dir, c.sess.Options(), holdfast.VerifyOptions{})
+		report, err = c.sess.Engine.Verify(ctx, dir, c.sess.Options(), filestore.VerifyOptions{})
 	}
 	switch {
 	case clierr.Interrupted(err):
@@ -151,7 +152,7 @@ func (c *powerChecker) readStore(ctx context.Context) error {
 // unreadable explains an unreadable store when no step is known to be
 // acknowledged.
 func (c *powerChecker) unreadable(err error) error {
-	if errors.Is(err, holdfast.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedInit) || errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, queue.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedInit) || errors.Is(err, fs.ErrNotExist) {
 		return c.incomplete()
 	}
 	return clierr.With(fmt.Errorf("cannot read the test store: %w", err),
@@ -166,7 +167,7 @@ func (c *powerChecker) incomplete() error {
 // limits rather than by the store's contents.
 func isEnvironmentError(err error) bool {
 	for _, e := range []error{
-		fs.ErrPermission, holdfast.ErrUnsafe, holdfast.ErrFilesystem, queue.ErrFull, syscall.EROFS, syscall.ENOSPC, syscall.EDQUOT,
+		fs.ErrPermission, queue.ErrUnsafe, holdfast.ErrFilesystem, queue.ErrFull, syscall.EROFS, syscall.ENOSPC, syscall.EDQUOT,
 		syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM,
 	} {
 		if errors.Is(err, e) {

@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/doctor"
 	"example.com/holdfast/cmd/holdfast/internal/doctor/steps"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -193,7 +194,7 @@ func TestPowerTestEnvironmentErrors(t *testing.T) {
 		{syscall.EROFS, "io", clierr.ExitIO},
 		{syscall.ENOSPC, "io", clierr.ExitIO},
 		{os.ErrPermission, "io", clierr.ExitIO},
-		{holdfast.ErrUnsafe, "unsafe", clierr.ExitOperator},
+		{queue.ErrUnsafe, "unsafe", clierr.ExitOperator},
 		{holdfast.ErrFilesystem, "unsupported_filesystem", clierr.ExitRefused},
 		{context.Canceled, "cancelled", clierr.ExitIO},
 		{syscall.EIO, "power_test", clierr.ExitOperator}, // unreadable data is lost data

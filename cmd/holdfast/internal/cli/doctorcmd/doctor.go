@@ -17,8 +17,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/doctor"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
-	holdfast "example.com/holdfast/v2"
 )
 
 // maxRounds bounds a kill test.
@@ -150,7 +150,7 @@ func checkNames(flag string, names []string) error {
 func examine(ctx context.Context, sess *session.Session, f doctorFlags) error {
 	m := doctor.System()
 	m.TestStore = func(ctx context.Context, dir string) error { return testStore(ctx, sess, dir) }
-	m.MinFree, m.AllowUnsafeRoot = holdfast.DefaultMinFreeBytes, sess.AllowUnsafeRoot
+	m.MinFree, m.AllowUnsafeRoot = filestore.DefaultMinFreeBytes, sess.AllowUnsafeRoot
 	m.Skip = skippedChecks(sess, f)
 	sess.Verbose = f.verbose
 	return runChecks(ctx, sess, m)

@@ -20,7 +20,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/doctor"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -46,10 +48,10 @@ func simulatedMachine(t *testing.T, set func(*simfs.Disk)) (m doctor.Machine, se
 	sess = session.New(strings.NewReader(""), out, errs)
 	sess.Dir, sess.Command = "/home", "holdfast doctor"
 	sess.Engine.OpenReadOnly = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
-		return nil, holdfast.ErrNoStore
+		return nil, queue.ErrNoStore
 	}
 	m = doctor.Machine{
-		FS: p, UID: uint32(os.Geteuid()), MinFree: holdfast.DefaultMinFreeBytes,
+		FS: p, UID: uint32(os.Geteuid()), MinFree: filestore.DefaultMinFreeBytes,
 		Resolve: func(path string) (string, error) { return path, nil },
 		Mounts: func() ([]*mountinfo.Info, error) {
 			return []*mountinfo.Info{{Mountpoint: "/", FSType: "ext4", Source: "/dev/sda1", Options: "rw"}}, nil

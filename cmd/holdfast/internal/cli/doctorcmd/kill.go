@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/doctor"
 	"example.com/holdfast/cmd/holdfast/internal/doctor/steps"
+	"example.com/holdfast/internal/filestore"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -224,9 +225,9 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 		seen, err = steps.Read(ctx, s)
 		return err
 	})
-	var faults holdfast.Report
+	var faults filestore.Report
 	if err == nil {
-		faults, err = k.sess.Engine.Verify(ctx, k.result.Dir, k.sess.Options(), holdfast.VerifyOptions{})
+		faults, err = k.sess.Engine.Verify(ctx, k.result.Dir, k.sess.Options(), filestore.VerifyOptions{})
 	}
 	switch {
 	case ctx.Err() != nil:

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/doctor/steps"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -227,7 +228,7 @@ func TestKillTestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	e := session.V2Engine()
 	verify := e.Verify
-	e.Verify = func(c context.Context, dir string, o *holdfast.Options, v holdfast.VerifyOptions) (holdfast.Report, error) {
+	e.Verify = func(c context.Context, dir string, o *holdfast.Options, v filestore.VerifyOptions) (filestore.Report, error) {
 		defer cancel() // while the first round is being checked
 		return verify(c, dir, o, v)
 	}

@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/doctor"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -43,7 +44,7 @@ func testStore(ctx context.Context, sess *session.Session, dir string) error {
 	if err != nil {
 		return err
 	}
-	r, err := sess.Engine.Verify(ctx, dir, sess.Options(), holdfast.VerifyOptions{})
+	r, err := sess.Engine.Verify(ctx, dir, sess.Options(), filestore.VerifyOptions{})
 	switch {
 	case err != nil:
 		return err
@@ -57,15 +58,15 @@ func testStore(ctx context.Context, sess *session.Session, dir string) error {
 
 // A storeLine summarizes an existing store.
 type storeLine struct {
-	ID          string               `json:"id"`
-	Revision    uint64               `json:"revision"`
-	Confirmed   bool                 `json:"confirmed"`
-	Pending     uint64               `json:"pending"`
-	Processing  uint64               `json:"processing"`
-	Failed      uint64               `json:"failed"`
-	OnDeadOwner holdfast.OnDeadOwner `json:"on_dead_owner"`
-	Error       string               `json:"error"`    // set if the store is unreadable
-	Severity    doctor.Severity      `json:"severity"` // ok or warning
+	ID          string          `json:"id"`
+	Revision    uint64          `json:"revision"`
+	Confirmed   bool            `json:"confirmed"`
+	Pending     uint64          `json:"pending"`
+	Processing  uint64          `json:"processing"`
+	Failed      uint64          `json:"failed"`
+	OnDeadOwner string          `json:"on_dead_owner"`
+	Error       string          `json:"error"`    // set if the store is unreadable
+	Severity    doctor.Severity `json:"severity"` // ok or warning
 
 	next string // suggested command for a warning
 }
@@ -78,7 +79,7 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 	o := sess.ReadOptions()
 	o.AllowUnsafeRoot = true
 	err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.FileStore) error {
-		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
+		st, err := s.Inspect(ctx, filestore.InspectOptions{})
 		if err != nil {
 			return err
 		}
@@ -98,7 +99,7 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 		return nil
 	})
 	switch {
-	case errors.Is(err, holdfast.ErrNoStore):
+	case errors.Is(err, queue.ErrNoStore):
 		return nil
 	case errors.Is(err, holdfast.ErrInterruptedInit), errors.Is(err, holdfast.ErrStaleLock):
 		return &storeLine{Error: err.Error(), Severity: doctor.Warning, next: sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err))}

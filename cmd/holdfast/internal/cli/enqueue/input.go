@@ -15,12 +15,12 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // MaxPayload is the largest payload that enqueue reads, in bytes.
-const MaxPayload = holdfast.DefaultMaxPayloadBytes
+const MaxPayload = rules.DefaultMaxPayloadBytes
 
 // openInput opens file, or stdin for "-". An empty name also means stdin,
 // unless that is a terminal.

@@ -180,10 +180,11 @@ func runImport(ctx context.Context, sess *session.Session, c *options) error {
 		with = sess.WithReadOnly
 	}
 	return with(ctx, func(s session.Store) error {
-		st, ok := s.(*holdfast.Store)
+		file, ok := s.(session.FileStore)
 		if !ok {
 			return fmt.Errorf("import-v1 requires the file engine: %w", errors.ErrUnsupported)
 		}
+		st := file.Public().(*holdfast.Store)
 		switch {
 		case c.abandon:
 			rep, err := migrate.Abandon(ctx, st, o)

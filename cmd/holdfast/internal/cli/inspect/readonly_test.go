@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
+	"example.com/holdfast/internal/filestore"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -150,7 +151,7 @@ func TestVerifyFaultsExit3(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := s.Run("verify", "--json")
-	r := clitest.Decode[holdfast.Report](t, got.Out)
+	r := clitest.Decode[filestore.Report](t, got.Out)
 	if got.Code != clierr.ExitOperator || r.OK || len(r.Faults) != 1 || r.Faults[0].ID != "m" || clitest.Decode[session.ErrorLine](t, got.Err).Code != "faults" {
 		t.Errorf("exit %d, %s, %s", got.Code, got.Out, got.Err)
 	}
@@ -172,7 +173,7 @@ func TestVerifyFaultsExit3(t *testing.T) {
 	if err := os.WriteFile(state, []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := s.Run("verify", "--json"); got.Code != clierr.ExitOperator || clitest.Decode[holdfast.Report](t, got.Out).OK {
+	if got := s.Run("verify", "--json"); got.Code != clierr.ExitOperator || clitest.Decode[filestore.Report](t, got.Out).OK {
 		t.Errorf("exit %d, %s", got.Code, got.Out)
 	}
 	if got := s.Run("verify"); strings.Contains(got.Err, "unconfirmed") || !strings.Contains(got.Out, "fault state: ") {

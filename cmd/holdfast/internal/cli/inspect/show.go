@@ -14,9 +14,9 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // ShowCommand returns the show command.
@@ -108,7 +108,7 @@ func PrintPayload(sess *session.Session, entries []queue.Entry) error {
 // PrintEntries prints entries with their payloads. Show and Peek do not report
 // whether their read was confirmed, so it calls Status for that.
 func PrintEntries(ctx context.Context, sess *session.Session, s session.Store, q string, entries []queue.Entry) error {
-	st, err := session.Inspect(ctx, s, holdfast.InspectOptions{Queues: []string{q}})
+	st, err := session.Inspect(ctx, s, filestore.InspectOptions{Queues: []string{q}})
 	if err != nil {
 		return err
 	}

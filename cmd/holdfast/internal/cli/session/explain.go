@@ -48,7 +48,7 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 	case k.Exit != clierr.ExitUsage && !f.External && mayBeDatabase(sess.Dir):
 		text += "; if this is a SQLite database, put sqlite: before its path"
 		run = sess.Suggest("holdfast status --store sqlite:%s", sess.Dir)
-	case k.Err == holdfast.ErrNoStore && sess.IsFile() && !f.External && f.Path == "" && f.Run == "":
+	case k.Err == queue.ErrNoStore && sess.IsFile() && !f.External && f.Path == "" && f.Run == "":
 		var more string
 		more, k.Next = explainNoStore(cmp.Or(sess.Dir, "."))
 		if errors.Is(err, fs.ErrNotExist) {

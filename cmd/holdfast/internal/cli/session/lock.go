@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/filestore"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -69,16 +70,16 @@ func (sess *Session) WatchLock(ctx context.Context) (stop func()) {
 func (sess *Session) AwaitLock(ctx context.Context, s Store) {
 	if file, ok := s.(FileStore); ok {
 		defer sess.WatchLock(ctx)()
-		_, _ = file.Inspect(ctx, holdfast.InspectOptions{}) // the command's own calls report errors
+		_, _ = file.Inspect(ctx, filestore.InspectOptions{}) // the command's own calls report errors
 	}
 }
 
 // LockHolder reports whether another process holds the lock. who is empty if
 // there is no owner record, as for a reader.
 func (sess *Session) LockHolder(ctx context.Context) (held bool, who string) {
-	var st holdfast.Inspection
+	var st filestore.Inspection
 	err := sess.quickRead(ctx, func(s FileStore) (err error) {
-		st, err = s.Inspect(ctx, holdfast.InspectOptions{})
+		st, err = s.Inspect(ctx, filestore.InspectOptions{})
 		return err
 	})
 	switch {
@@ -95,7 +96,7 @@ func (sess *Session) LockHolder(ctx context.Context) (held bool, who string) {
 // LockOwner returns the lock's owner record, or nil if it is unknown.
 func (sess *Session) LockOwner(ctx context.Context) (o *holdfast.Owner) {
 	sess.quickRead(ctx, func(s FileStore) error {
-		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
+		st, err := s.Inspect(ctx, filestore.InspectOptions{})
 		o = st.Owner
 		return err
 	})

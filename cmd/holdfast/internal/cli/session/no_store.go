@@ -11,14 +11,14 @@ import (
 	"slices"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
-	holdfast "example.com/holdfast/v2"
 )
 
 // isV1Directory reports whether an error of kind k was caused by pointing --dir
 // at a v1 queue.
 func (sess *Session) isV1Directory(k clierr.Kind) bool {
-	if !slices.Contains([]error{holdfast.ErrNoStore, holdfast.ErrNotEmpty}, k.Err) {
+	if !slices.Contains([]error{queue.ErrNoStore, queue.ErrNotEmpty}, k.Err) {
 		return false
 	}
 	listed, err := os.ReadDir(sess.Dir)

@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/filestore"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -21,7 +22,7 @@ func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) e
 		// With --json, an error is the only line on stderr.
 		if file, ok := s.(FileStore); ok && !sess.notedRead.Load() && (err == nil || !sess.JSON) {
 			// A confirmed read also confirms all earlier ones. Any queue will do.
-			if st, err := file.Inspect(ctx, holdfast.InspectOptions{Queues: []string{"any"}}); err == nil && !st.Confirmed {
+			if st, err := file.Inspect(ctx, filestore.InspectOptions{Queues: []string{"any"}}); err == nil && !st.Confirmed {
 				sess.noteUnconfirmed(ctx, st.Owner)
 			}
 		}

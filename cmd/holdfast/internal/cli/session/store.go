@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -88,12 +89,12 @@ func Use[S Store, O any](ctx context.Context, open func(context.Context, string,
 }
 
 // Inspect returns the status of s, with the file engine's details if it has them.
-func Inspect(ctx context.Context, s Store, o holdfast.InspectOptions) (holdfast.Inspection, error) {
+func Inspect(ctx context.Context, s Store, o filestore.InspectOptions) (filestore.Inspection, error) {
 	if file, ok := s.(FileStore); ok {
 		return file.Inspect(ctx, o)
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: o.Queues})
-	return holdfast.Inspection{Status: st, Orphans: -1, OrphanBytes: -1}, err
+	return filestore.Inspection{Status: st, Orphans: -1, OrphanBytes: -1}, err
 }
 
 // reconnectDelay is the pause before Wait asks an unavailable server again.

@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // SnapshotTimeout limits a whole snapshot, in case the disk hangs.
@@ -27,7 +27,7 @@ const MaxListed = 500
 // from several reads, which may see different revisions.
 type Snapshot struct {
 	At        time.Time
-	Status    holdfast.Inspection
+	Status    filestore.Inspection
 	Oldest    map[string]time.Time // when the oldest live message of a queue was enqueued
 	Claims    []queue.Entry        // processing messages
 	Failed    []queue.Entry        // the latest first
@@ -41,7 +41,7 @@ func TakeSnapshot(ctx context.Context, sess *session.Session, queues []string, w
 	defer cancel()
 	v := &Snapshot{Oldest: map[string]time.Time{}}
 	err := sess.ReadWithin(ctx, session.DefaultReadLockTimeout, func(s session.Store) (err error) {
-		if v.Status, err = session.Inspect(ctx, s, holdfast.InspectOptions{Queues: queues}); err != nil {
+		if v.Status, err = session.Inspect(ctx, s, filestore.InspectOptions{Queues: queues}); err != nil {
 			return err
 		}
 		return v.list(ctx, s, whole)

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -54,7 +55,7 @@ and leaving each queue per second.`,
 				return watchStatus(cmd.Context(), sess, args, interval)
 			}
 			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {
-				st, err := session.Inspect(cmd.Context(), s, holdfast.InspectOptions{Queues: args, Orphans: orphans})
+				st, err := session.Inspect(cmd.Context(), s, filestore.InspectOptions{Queues: args, Orphans: orphans})
 				if err != nil {
 					return err
 				}
@@ -80,7 +81,7 @@ type Line struct {
 	Owner     *holdfast.Owner        `json:"owner"`
 }
 
-func lineOf(st holdfast.Inspection) Line {
+func lineOf(st filestore.Inspection) Line {
 	l := Line{Revision: st.Revision, Confirmed: st.Confirmed, Queues: map[string]forms.Queue{}, Orphans: st.Orphans, Bytes: st.OrphanBytes, Owner: st.Owner}
 	for name, q := range st.Queues {
 		l.Queues[name] = forms.QueueOf(q, st.Confirmed)
@@ -89,7 +90,7 @@ func lineOf(st holdfast.Inspection) Line {
 }
 
 // Print writes st as a table or as JSON.
-func Print(ctx context.Context, sess *session.Session, st holdfast.Inspection) {
+func Print(ctx context.Context, sess *session.Session, st filestore.Inspection) {
 	sess.WarnUnconfirmed(ctx, st.Confirmed, st.Owner)
 	if sess.JSON {
 		sess.PrintJSON(lineOf(st))

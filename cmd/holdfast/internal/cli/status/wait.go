@@ -16,9 +16,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/outcome"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // WaitCommand returns the wait command.
@@ -78,7 +78,7 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 	if within == 0 {
 		return checkOnce(ctx, sess, o, 0)
 	}
-	st := holdfast.Inspection{Orphans: -1, OrphanBytes: -1}
+	st := filestore.Inspection{Orphans: -1, OrphanBytes: -1}
 	waiting, cancel := flagval.WithTimeout(ctx, within)
 	defer cancel()
 	err := sess.WithWait(waiting, func(s session.Store) (err error) {
@@ -108,7 +108,7 @@ func warnUnknown(sess *session.Session, names []string, st queue.Status) {
 }
 
 // notComplete prints the status and returns the timeout error.
-func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions, st holdfast.Inspection, within time.Duration) error {
+func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions, st filestore.Inspection, within time.Duration) error {
 	Print(ctx, sess, st)
 	f := clierr.Details{Run: sess.Suggest("holdfast status %s {store}", o.Queues)}
 	what := "the store"

@@ -9,15 +9,15 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // checkOnce checks for completion without waiting.
 func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
 	var late error
 	err := sess.WithReadOnly(ctx, func(s session.Store) error {
-		st, err := session.Inspect(ctx, s, holdfast.InspectOptions{Queues: o.Queues})
+		st, err := session.Inspect(ctx, s, filestore.InspectOptions{Queues: o.Queues})
 		if err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func isReplicated(ctx context.Context, s session.Store, o queue.WaitOptions, wit
 }
 
 // isComplete evaluates the condition of Wait against st.
-func isComplete(st holdfast.Inspection, o queue.WaitOptions) bool {
+func isComplete(st filestore.Inspection, o queue.WaitOptions) bool {
 	for _, q := range st.Queues {
 		if q.Processing+q.Ready+q.Waiting > 0 || q.Pending > 0 && !o.IgnoreScheduled {
 			return false

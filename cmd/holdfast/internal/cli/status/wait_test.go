@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 func TestWait(t *testing.T) {
@@ -57,8 +57,8 @@ func (*lateStore) Wait(ctx context.Context, _ queue.WaitOptions) (queue.Status, 
 	return queue.Status{}, ctx.Err()
 }
 
-func (*lateStore) Inspect(context.Context, holdfast.InspectOptions) (holdfast.Inspection, error) {
-	return holdfast.Inspection{Status: queue.Status{Confirmed: true}}, nil
+func (*lateStore) Inspect(context.Context, filestore.InspectOptions) (filestore.Inspection, error) {
+	return filestore.Inspection{Status: queue.Status{Confirmed: true}}, nil
 }
 
 // The exit code must agree with the final status that is printed.

@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/enqueue"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -25,10 +26,10 @@ import (
 // A replayStore returns a series of statuses and then cancels the command.
 type replayStore struct {
 	session.FileStore
-	statuses []holdfast.Inspection
+	statuses []filestore.Inspection
 	end      error // returned at the end; nil cancels instead
 	stop     context.CancelFunc
-	calls    []holdfast.InspectOptions
+	calls    []filestore.InspectOptions
 }
 
 func (r *replayStore) Close() error { return nil }
@@ -37,22 +38,22 @@ func (r *replayStore) List(context.Context, string, queue.ListOptions) (queue.Pa
 	return queue.Page{Entries: []queue.Entry{{EnqueuedAt: time.Unix(100, 0)}}, Next: "more"}, nil
 }
 
-func (r *replayStore) Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error) {
+func (r *replayStore) Inspect(ctx context.Context, o filestore.InspectOptions) (filestore.Inspection, error) {
 	r.calls = append(r.calls, o)
 	if len(r.statuses) == 0 {
 		if r.end == nil {
 			r.stop()
-			return holdfast.Inspection{}, ctx.Err()
+			return filestore.Inspection{}, ctx.Err()
 		}
-		return holdfast.Inspection{}, r.end
+		return filestore.Inspection{}, r.end
 	}
 	st := r.statuses[0]
 	r.statuses = r.statuses[1:]
 	return st, nil
 }
 
-func statusAt(revision, ready, scheduled uint64) holdfast.Inspection {
-	return holdfast.Inspection{Orphans: -1, Status: queue.Status{Revision: revision, Confirmed: true, Queues: map[string]queue.QueueStatus{
+func statusAt(revision, ready, scheduled uint64) filestore.Inspection {
+	return filestore.Inspection{Orphans: -1, Status: queue.Status{Revision: revision, Confirmed: true, Queues: map[string]queue.QueueStatus{
 		"chat": {Pending: ready + scheduled, Ready: ready, Scheduled: scheduled, Counters: queue.Counters{Enqueued: 1, Completed: 1 - ready - scheduled}},
 	}}}
 }
@@ -65,7 +66,7 @@ type watchRun struct {
 	out, errs bytes.Buffer
 }
 
-func watchOver(t *testing.T, frames []holdfast.Inspection, end error, tty bool, env map[string]string, width, height int, args ...string) *watchRun {
+func watchOver(t *testing.T, frames []filestore.Inspection, end error, tty bool, env map[string]string, width, height int, args ...string) *watchRun {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	run := &watchRun{r: &replayStore{statuses: frames, stop: stop, end: end}}
@@ -88,7 +89,7 @@ func watchOver(t *testing.T, frames []holdfast.Inspection, end error, tty bool, 
 	return run
 }
 
-var watchFrames = []holdfast.Inspection{statusAt(7, 0, 1), statusAt(7, 0, 1), statusAt(7, 1, 0), statusAt(7, 1, 0), statusAt(8, 0, 0), statusAt(8, 0, 0), statusAt(8, 0, 0)}
+var watchFrames = []filestore.Inspection{statusAt(7, 0, 1), statusAt(7, 0, 1), statusAt(7, 1, 0), statusAt(7, 1, 0), statusAt(8, 0, 0), statusAt(8, 0, 0), statusAt(8, 0, 0)}
 
 func TestStatusWatch(t *testing.T) {
 	for _, try := range []struct {
@@ -156,7 +157,7 @@ func TestStatusWatchOnATerminal(t *testing.T) {
 		long.Queues[name] = q
 	}
 	long.Confirmed, long.Owner = false, &holdfast.Owner{Token: "x", PID: 42, Host: "phone\x1b]0;evil\a", Since: time.Unix(1, 0)}
-	run = watchOver(t, []holdfast.Inspection{long}, nil, true, map[string]string{"NO_COLOR": "1"}, 40, 7)
+	run = watchOver(t, []filestore.Inspection{long}, nil, true, map[string]string{"NO_COLOR": "1"}, 40, 7)
 	text := ansi.Strip(run.out.String())
 	if got := clitest.Lines(text); len(got) > 6 || !strings.HasPrefix(got[1], "unconfirmed") || got[len(got)-1] != "… 4 more queues" {
 		t.Errorf("in 40x7: %q", got)

@@ -22,6 +22,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -126,7 +127,7 @@ type refusingStore struct {
 
 func (*refusingStore) Close() error { return nil }
 
-func (*refusingStore) Inspect(context.Context, holdfast.InspectOptions) (holdfast.Inspection, error) {
+func (*refusingStore) Inspect(context.Context, filestore.InspectOptions) (filestore.Inspection, error) {
 	return sampleSnapshot().Status, nil
 }
 
@@ -193,7 +194,7 @@ func TestTopReportsABusyStore(t *testing.T) {
 
 type busyStore struct{ *refusingStore }
 
-func (*busyStore) Inspect(context.Context, holdfast.InspectOptions) (holdfast.Inspection, error) {
+func (*busyStore) Inspect(context.Context, filestore.InspectOptions) (filestore.Inspection, error) {
 	st := sampleSnapshot().Status
 	st.Confirmed, st.Owner = false, &holdfast.Owner{Token: "t", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
 	return st, nil

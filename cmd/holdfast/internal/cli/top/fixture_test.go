@@ -14,8 +14,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // A fakeBackend returns a fixed snapshot and records actions.
@@ -163,7 +163,7 @@ func sampleSnapshot() *status.Snapshot {
 	}
 	return &status.Snapshot{
 		At: at,
-		Status: holdfast.Inspection{Status: queue.Status{Revision: 41, Confirmed: true, Queues: map[string]queue.QueueStatus{
+		Status: filestore.Inspection{Status: queue.Status{Revision: 41, Confirmed: true, Queues: map[string]queue.QueueStatus{
 			"chat":                             {Pending: 7, Ready: 5, Scheduled: 1, Blocked: 1, Processing: 2, Overdue: 1, Failed: 1},
 			"mail":                             {Paused: true, Failed: 1, Counters: queue.Counters{Enqueued: 1, Failed: 1}},
 			"uploads/thumbnails-of-everything": {Pending: 1234567, Ready: 1234567},

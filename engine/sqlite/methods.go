@@ -1,0 +1,328 @@
+// Code generated from queue/store.go by "make api". DO NOT EDIT.
+
+package sqlite
+
+import (
+	"context"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// Enqueue adds one message, and creates the queue if it is new. Errors:
+// ErrDuplicate, ErrInvalid, ErrFull, *FailedFlowError.
+func (s *Store) Enqueue(ctx context.Context, queueName string, m queue.Message) (queue.Enqueued, error) {
+	return s.operations.Enqueue(ctx, queueName, m)
+}
+
+// EnqueueBatch adds the messages in order and in one commit. If any is
+// refused, it adds none and returns a *BatchError.
+func (s *Store) EnqueueBatch(ctx context.Context, queueName string, ms []queue.Message) ([]queue.Enqueued, error) {
+	return s.operations.EnqueueBatch(ctx, queueName, ms)
+}
+
+// EnqueueFlow adds a whole tree in one commit, or nothing. The result lists
+// each parent before its children, depth first. Errors: as for Enqueue.
+func (s *Store) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
+	return s.operations.EnqueueFlow(ctx, f)
+}
+
+// Claim leases ready messages by priority and then by age, as far as the
+// queue's [queue.Settings] allow, or returns an empty result. See
+// "Large backlogs" in the package documentation for an exception to the order.
+func (s *Store) Claim(ctx context.Context, queueName string, o queue.ClaimOptions) (queue.Claimed, error) {
+	return s.operations.Claim(ctx, queueName, o)
+}
+
+// Load leases one message by ID, ignoring its schedule, its position in its
+// key and a pause. It takes over a lease that has expired, whose holder is
+// dead, or that has neither deadline nor holder. A takeover counts as a
+// lease expiry.
+//
+// Errors: ErrNotFound, also if the message is cancelled; ErrLeased, also if
+// another message of the key is leased; ErrWaiting; *DamagedError, after
+// failing the message.
+func (s *Store) Load(ctx context.Context, queueName, id string, o queue.LoadOptions) (queue.Delivery, error) {
+	return s.operations.Load(ctx, queueName, id, o)
+}
+
+// Ack removes a message as done.
+func (s *Store) Ack(ctx context.Context, r queue.Receipt) error {
+	return s.operations.Ack(ctx, r)
+}
+
+// AckWithResult also stores a JSON value of at most 16 KiB in the
+// same commit, for the message's [queue.Outcome] and its parent. result may be nil.
+func (s *Store) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
+	return s.operations.AckWithResult(ctx, r, result)
+}
+
+// Release returns a message to its queue without counting a failure.
+func (s *Store) Release(ctx context.Context, r queue.Receipt, o queue.ReleaseOptions) error {
+	return s.operations.Release(ctx, r, o)
+}
+
+// Retry counts a failure and returns the message to its queue. At
+// MaxFailures it fails the message instead, under its ID or, if that name is
+// taken, ID~generation. It never returns ErrFailedExists.
+func (s *Store) Retry(ctx context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
+	return s.operations.Retry(ctx, r, o)
+}
+
+// Extend sets the deadline to now + lease (zero: [queue.DefaultLease]) and returns
+// it. For [queue.NoDeadline] it returns the zero time.
+//
+// A reaped message that has not been claimed again goes back to processing,
+// and the expiry is not counted. It keeps its holder unless that has
+// died. If another message of its key is leased, or the queue is at its
+// concurrency limit, Extend returns ErrStale.
+func (s *Store) Extend(ctx context.Context, r queue.Receipt, lease time.Duration) (time.Time, error) {
+	return s.operations.Extend(ctx, r, lease)
+}
+
+// Fail marks a message as failed and returns its failed name. Names are
+// unique across the queues of a failed namespace. If the name is taken, Fail
+// returns ErrFailedExists; choose another with FailOptions.As. The name is
+// empty if the message was cancelled.
+func (s *Store) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
+	return s.operations.Fail(ctx, r, o)
+}
+
+// ReplacePayload changes the payload of a claimed message. The receipt stays
+// valid. Errors: ErrInvalidPayload, ErrTooLarge.
+func (s *Store) ReplacePayload(ctx context.Context, r queue.Receipt, payload []byte) error {
+	return s.operations.ReplacePayload(ctx, r, payload)
+}
+
+// Update applies the changes in order, across queues, and returns a result
+// for each. If one is refused, it applies none and returns an *UpdateError.
+// A claim that finds nothing is not an error.
+func (s *Store) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	return s.operations.Update(ctx, changes...)
+}
+
+// Reap ends leases that have expired or whose holder is dead, ordered by
+// queue name and then by age. Each message returns to its queue or, at
+// MaxExpiries, fails under a free name.
+//
+// In further commits of bounded size, and for all queues, it fires due
+// periodic messages, deletes expired outcomes and unique keys, and finishes
+// interrupted work on flows.
+//
+// With ReapOptions.Receipt it ends that lease whatever its deadline. Errors:
+// ErrGone; ErrStale, also if the lease was already reaped.
+func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	return s.operations.Reap(ctx, o)
+}
+
+// FirePeriodic fires the due ticks of all queues, for a consumer that is too
+// busy to claim. It returns the time until the next tick, or 0 if the store
+// has no periodic message. It writes nothing if no tick is due.
+func (s *Store) FirePeriodic(ctx context.Context) (next time.Duration, err error) {
+	return s.operations.FirePeriodic(ctx)
+}
+
+// WaitDue blocks until a message can be claimed from one of the queues, or
+// from any queue if none is named. It sees commits of other processes too.
+// The next claim may still find nothing.
+func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
+	return s.operations.WaitDue(ctx, queues...)
+}
+
+// WaitCancelled blocks until some of 1 to 10,000 claims are cancelled or no
+// longer valid, and returns their receipts. An [queue.ExtendChange] shows which.
+func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) ([]queue.Receipt, error) {
+	return s.operations.WaitCancelled(ctx, receipts...)
+}
+
+// Outcome returns the present state of a generation. One that the store does
+// not know has the state Unknown; that is not an error. A ref without a
+// generation selects the newest live one, or else the one that ended last.
+func (s *Store) Outcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
+	return s.operations.Outcome(ctx, ref)
+}
+
+// WaitOutcome blocks while the generation is live. Unless the store is
+// read-only or full, it raises that message's retention to one minute.
+// Enqueue with a retention, or the message may end unknown before this call.
+func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
+	return s.operations.WaitOutcome(ctx, ref)
+}
+
+// Children returns the outcomes of a live or failed parent's children in the
+// order of [queue.Flow.Children], whatever their retention. Errors: ErrNotFound.
+func (s *Store) Children(ctx context.Context, parent queue.Ref) ([]queue.Outcome, error) {
+	return s.operations.Children(ctx, parent)
+}
+
+// SetPeriodic adds or replaces a periodic message and returns the time of its
+// next tick. That time is kept unless Cron, Zone or Every has changed, so a
+// program may call it at every start. Errors: *FieldError, ErrInvalid.
+func (s *Store) SetPeriodic(ctx context.Context, p queue.Periodic) (next time.Time, err error) {
+	return s.operations.SetPeriodic(ctx, p)
+}
+
+// DeletePeriodic stops further ticks, or returns ErrNotFound.
+func (s *Store) DeletePeriodic(ctx context.Context, queueName, name string) error {
+	return s.operations.DeletePeriodic(ctx, queueName, name)
+}
+
+// ListPeriodic returns the periodic messages of a queue, sorted by name.
+func (s *Store) ListPeriodic(ctx context.Context, queueName string) ([]queue.Periodic, error) {
+	return s.operations.ListPeriodic(ctx, queueName)
+}
+
+// Cursor returns the value of the queue's last [queue.CursorChange], or "".
+func (s *Store) Cursor(ctx context.Context, queueName string) (string, error) {
+	return s.operations.Cursor(ctx, queueName)
+}
+
+// Peek returns the next n messages (1 to 10,000) that a claim would take,
+// with their payloads. It ignores the limits in the queue's [queue.Settings].
+func (s *Store) Peek(ctx context.Context, queueName string, n int) ([]queue.Entry, error) {
+	return s.operations.Peek(ctx, queueName, n)
+}
+
+// List returns a page of pending and processing messages in enqueue order.
+func (s *Store) List(ctx context.Context, queueName string, o queue.ListOptions) (queue.Page, error) {
+	return s.operations.List(ctx, queueName, o)
+}
+
+// Show returns the live generations of an ID in delivery order, with their
+// payloads, or ErrNotFound. Entry.Blocker says why a pending one waits.
+func (s *Store) Show(ctx context.Context, queueName, id string) ([]queue.Entry, error) {
+	return s.operations.Show(ctx, queueName, id)
+}
+
+// ListFailed returns a page of failed messages, sorted by failed name.
+func (s *Store) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.ListOptions) (queue.Page, error) {
+	return s.operations.ListFailed(ctx, f, o)
+}
+
+// ShowFailed returns the failed message with a queue and ID, and its payload,
+// or ErrNotFailed. If the ID has failed several times and ref names no
+// generation, it selects the latest failure. Unless that message is the
+// newest with its ID, the call scans the queue's failed messages.
+func (s *Store) ShowFailed(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
+	return s.operations.ShowFailed(ctx, ref)
+}
+
+// LookupFailed is like ShowFailed, but takes a name in the failed index that
+// the queues of f.Namespace share; see Fail.
+func (s *Store) LookupFailed(ctx context.Context, failedName string, f queue.FailedFilter) (queue.Entry, error) {
+	return s.operations.LookupFailed(ctx, failedName, f)
+}
+
+// Status returns the counts and counters of queues from one snapshot.
+func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+	return s.operations.Status(ctx, o)
+}
+
+// Wait blocks until one snapshot shows the selected work complete, and
+// returns that snapshot. It returns an error if the store needs recovery.
+// A tick that has not fired is not a message yet; see Store.FirePeriodic.
+func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, error) {
+	return s.operations.Wait(ctx, o)
+}
+
+// Cancel ends a live generation, or all of an ID if ref names none.
+//
+// A message in processing is durably marked instead, and running is true. It
+// frees its unique key at once, and keeps its ordering key until its lease
+// ends. An ack still completes it, because the work is done; a release,
+// retry, fail or reap ends it as cancelled.
+//
+// A failed parent of a [queue.Flow] can be cancelled too. That purges it and
+// cancels its live descendants.
+//
+// Errors: ErrNotFound, also if the message has just completed.
+func (s *Store) Cancel(ctx context.Context, ref queue.Ref) (running bool, err error) {
+	return s.operations.Cancel(ctx, ref)
+}
+
+// RunNow makes a live generation due now, or all of an ID if ref names none.
+// It still waits for earlier messages of its key, its children and the
+// queue's limits. One that is already due is unchanged. Errors: ErrNotFound.
+func (s *Store) RunNow(ctx context.Context, ref queue.Ref) error {
+	return s.operations.RunNow(ctx, ref)
+}
+
+// Configure replaces all the settings of a queue, or only the listed ones.
+// Concurrent calls that list different settings do not undo each other.
+// Status reports the settings. Errors: *FieldError.
+func (s *Store) Configure(ctx context.Context, queueName string, settings queue.Settings, only ...queue.Setting) error {
+	return s.operations.Configure(ctx, queueName, settings, only...)
+}
+
+// Reprocess returns a failed message to its old position, ahead of any newer
+// generation of its ID. It resets the failure and expiry counts and keeps
+// the last error, and the due time of a message that was never claimed.
+// Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
+// ErrDuplicate if another message holds its unique key.
+//
+// ref selects the message as in ShowFailed. A [queue.ReprocessChange] selects it by
+// failed name instead, and has options.
+func (s *Store) Reprocess(ctx context.Context, ref queue.Ref) error {
+	return s.operations.Reprocess(ctx, ref)
+}
+
+// Purge removes a failed message, selected as in ShowFailed, or returns
+// ErrNotFailed. A [queue.PurgeChange] selects it by failed name instead.
+func (s *Store) Purge(ctx context.Context, ref queue.Ref) error {
+	return s.operations.Purge(ctx, ref)
+}
+
+// Clear removes a queue's pending messages, and optionally its leased ones,
+// and returns their number. It is atomic for a queue of any size.
+func (s *Store) Clear(ctx context.Context, queueName string, o queue.ClearOptions) (uint64, error) {
+	return s.operations.Clear(ctx, queueName, o)
+}
+
+// DeleteQueue atomically removes a queue with its settings, counters,
+// outcomes, unique keys, periodic messages and
+// all its messages, including leased and failed ones, and returns the number
+// of messages. An unknown queue is not an error.
+func (s *Store) DeleteQueue(ctx context.Context, queueName string) (uint64, error) {
+	return s.operations.DeleteQueue(ctx, queueName)
+}
+
+// Pause makes Claim find nothing in the queue until Resume. Other calls,
+// including Load, still work. It is idempotent.
+func (s *Store) Pause(ctx context.Context, queueName string) error {
+	return s.operations.Pause(ctx, queueName)
+}
+
+// Resume ends a pause. It is idempotent.
+func (s *Store) Resume(ctx context.Context, queueName string) error {
+	return s.operations.Resume(ctx, queueName)
+}
+
+// SetFailedNamespace sets the namespace for the queue's messages that fail
+// from now on. Every queue starts with the default namespace, "".
+func (s *Store) SetFailedNamespace(ctx context.Context, queueName, namespace string) error {
+	return s.operations.SetFailedNamespace(ctx, queueName, namespace)
+}
+
+// AcceptClock moves the store's creation time back to now, if it is later.
+// Call it if the store was created while the clock was ahead: a clock that is
+// earlier than the creation counts as wrong. See "Wrong clocks" in the
+// package documentation.
+func (s *Store) AcceptClock(ctx context.Context) error {
+	return s.operations.AcceptClock(ctx)
+}
+
+// CollectGarbage deletes data that no message refers to and returns the
+// number of bytes freed, also on error. It may run concurrently with other
+// calls, and may be interrupted and repeated at any time. Only the file
+// engine has anything to do; see worker.Options.CollectEvery.
+func (s *Store) CollectGarbage(ctx context.Context) (freed int64, err error) {
+	return s.operations.CollectGarbage(ctx)
+}
+
+// WaitGarbage blocks until space or inodes are running out and a collection
+// may help, whichever process used them up. It deletes nothing. Its returns
+// are paced, so a loop may alternate it with CollectGarbage, even on a disk
+// that stays full. An engine with nothing to collect blocks until ctx ends.
+func (s *Store) WaitGarbage(ctx context.Context) error {
+	return s.operations.WaitGarbage(ctx)
+}

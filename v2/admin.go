@@ -1,0 +1,39 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"context"
+	"io"
+
+	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/queue"
+)
+
+// admin adds the methods of filestore.Store, which are not public, to a Store.
+type admin struct{ *Store }
+
+// link lets filestore.Of find a Store's admin.
+type link = filestore.Link
+
+// Public implements filestore.Store.
+func (s admin) Public() queue.Store { return s.Store }
+
+func init() {
+	filestore.VerifyDir = func(ctx context.Context, dir string, o any, v filestore.VerifyOptions) (filestore.Report, error) {
+		return verifyDir(ctx, dir, asOptions(o), v)
+	}
+	filestore.Restore = func(ctx context.Context, from, dir string, o any, v filestore.VerifyOptions) (filestore.Restored, error) {
+		return restore(ctx, from, dir, asOptions(o), v)
+	}
+	filestore.RestoreTar = func(ctx context.Context, from io.Reader, dir string, o any, v filestore.VerifyOptions) (filestore.Restored, error) {
+		return restoreTar(ctx, from, dir, asOptions(o), v)
+	}
+}
+
+func asOptions(o any) *Options {
+	if o == nil {
+		return nil
+	}
+	return o.(*Options)
+}
