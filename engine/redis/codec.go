@@ -28,7 +28,9 @@ import (
 // sparse lists the structs whose fields are mostly zero. Lua sees those as nil.
 var sparse = []reflect.Type{
 	reflect.TypeFor[queue.Message](), reflect.TypeFor[queue.AckChange](),
-	reflect.TypeFor[core.Meta](), reflect.TypeFor[core.Note](), reflect.TypeFor[core.Settings](),
+	reflect.TypeFor[core.Meta](), reflect.TypeFor[core.Settings](),
+	reflect.TypeFor[core.OutcomeNote](), reflect.TypeFor[core.UniqueNote](), reflect.TypeFor[core.ChildNote](),
+	reflect.TypeFor[core.FlowNote](),
 }
 
 func encodeCall(c core.Call) string {
@@ -98,7 +100,8 @@ func encode(b []byte, v reflect.Value) []byte {
 
 // recordTypes lists the dynamic types of core.Record.Value.
 var recordTypes = map[string]any{
-	"Slot": core.Slot{}, "Failed": core.Failed{}, "Queue": core.Queue{}, "Note": core.Note{}, "Periodic": core.Periodic{}, "uint64": uint64(0),
+	"Slot": core.Slot{}, "Failed": core.Failed{}, "Queue": core.Queue{}, "Periodic": core.Periodic{}, "uint64": uint64(0),
+	"OutcomeNote": core.OutcomeNote{}, "UniqueNote": core.UniqueNote{}, "ChildNote": core.ChildNote{}, "FlowNote": core.FlowNote{},
 }
 
 // decodeResult returns an operation's refusal, or stores its result.

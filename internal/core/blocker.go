@@ -67,8 +67,8 @@ func (m *Message) delayReason() string {
 
 func (q *queueTx) firstLiveChild(parent *Message) queue.Ref {
 	for i := range parent.meta().Children {
-		if n := q.storedNote(childName(parent.Generation, i)); n.State == "" {
-			return queue.Ref{Queue: n.Queue, ID: n.ID, Generation: n.Generation}
+		if n := q.child(parent.Generation, i); n.live() {
+			return n.ref()
 		}
 	}
 	return queue.Ref{}

@@ -56,11 +56,11 @@ func (q *queueTx) dropChildren(m *Message, cancel bool) {
 	if m.meta().Children == 0 {
 		return
 	}
-	marker := Note{Generation: m.Generation, Expires: atOnce}
+	marker := FlowNote{Generation: m.Generation, Expires: atOnce}
 	if cancel || q.tx.cancelPending(m) {
 		marker.State = queue.Cancelled
 	}
-	q.putNote(flowNote+m.Generation, marker)
+	q.putNote(flowName(m.Generation), marker)
 }
 
 // cancelPending reports whether m or an ancestor has an unfinished cancellation.
@@ -73,7 +73,7 @@ func (tx *Tx) cancelPending(m *Message) bool {
 	if parent := q.findStored(ref.ID, ref.Generation); parent != nil {
 		return tx.cancelPending(parent)
 	}
-	return q.storedNote(flowNote+ref.Generation).State == queue.Cancelled
+	return storedNote[FlowNote](q, flowName(ref.Generation)).State == queue.Cancelled
 }
 
 // cancelDoomed cancels the messages with the ID or unique key of in that a sweep
@@ -103,28 +103,28 @@ func (tx *Tx) cancelWithAncestors(ref queue.Ref) {
 		return
 	}
 	tx.cancelWithAncestors(m.meta().Parent)
-	tx.cancelChild(Note{Queue: ref.Queue, ID: ref.ID, Generation: ref.Generation})
+	tx.cancelChild(ref)
 }
 
 // dropChild does one step for the marker that dropChildren stored under name.
 // The last step deletes the marker.
-func (q *queueTx) dropChild(name string) {
-	marker := q.storedNote(name)
-	children := q.names(noteTable, childNote+marker.Generation+":", 1)
+func (q *queueTx) dropChild(name string, marker FlowNote) {
+	children := q.names(noteTable, childPrefix+marker.Generation+":", 1)
 	if children == nil {
-		q.putNote(name, Note{})
+		q.deleteNote(name)
 		return
 	}
-	child := q.storedNote(children[0])
-	if q.putNote(children[0], Note{}); marker.State == queue.Cancelled {
-		q.tx.cancelChild(child)
+	child := storedNote[ChildNote](q, children[0])
+	q.deleteNote(children[0])
+	if marker.State == queue.Cancelled {
+		q.tx.cancelChild(child.ref())
 	}
 }
 
 // cancelChild cancels a live child. A child that has failed or is being removed
 // gets no marker, so its children are visited at once. rules.MaxFlowMessages
 // bounds that work.
-func (tx *Tx) cancelChild(child Note) {
+func (tx *Tx) cancelChild(child queue.Ref) {
 	q := tx.queue(child.Queue)
 	if !tx.removing { // two removals must not wait for each other
 		q.awaitRemoval()
@@ -133,7 +133,7 @@ func (tx *Tx) cancelChild(child Note) {
 	case m == nil:
 	case m.State == queue.Failed || q.hides(m.State):
 		for i := range m.meta().Children {
-			tx.cancelChild(q.storedNote(childName(m.Generation, i)))
+			tx.cancelChild(q.child(m.Generation, i).ref())
 		}
 	default:
 		q.cancel(child.ID, child.Generation)

@@ -63,8 +63,8 @@ func (tx *Tx) Check() error {
 				return inconsistent("failed message %s has no outcome", rest)
 			}
 		case Note:
-			if r.Expires != 0 {
-				balance[name] += hash(timeKey(expiryIndex, r.Expires, name, rest), rest)
+			if r.expiry() != 0 {
+				balance[name] += hash(timeKey(expiryIndex, r.expiry(), name, rest), rest)
 			}
 			if tx.queue(name).needsParent(rest) {
 				balance[name] -= hash(rest, "")
@@ -121,29 +121,33 @@ func (tx *Tx) Check() error {
 // needsParent reports whether name is that of a child note that neither a sweep
 // nor a removal is going to delete.
 func (q *queueTx) needsParent(name string) bool {
-	rest, isChild := strings.CutPrefix(name, childNote)
+	rest, isChild := strings.CutPrefix(name, childPrefix)
+	if !isChild || q.Removal == deleteQueue {
+		return false
+	}
 	parent, _, _ := strings.Cut(rest, ":")
-	return isChild && q.Removal != deleteQueue && q.storedNote(flowNote+parent) == Note{}
+	return storedNote[FlowNote](q, flowName(parent)) == FlowNote{}
 }
 
 // checkNote checks that a note that never expires refers to a stored message.
-func (q *queueTx) checkNote(name string, n Note) error {
-	switch {
-	case n.Expires != 0 || strings.HasPrefix(name, childNote):
-	case !strings.HasPrefix(name, uniqueNote):
+func (q *queueTx) checkNote(name string, note Note) error {
+	if note.expiry() != 0 {
+		return nil
+	}
+	switch n := note.(type) {
+	case OutcomeNote:
 		q.tx.failedOf(n)
-	default:
+	case UniqueNote:
 		m := q.findStored(n.ID, n.Generation)
-		if !m.needsUnique(strings.TrimPrefix(name, uniqueNote)) || m.State == queue.Failed && !m.meta().isRoot() {
+		if !m.needsUnique(strings.TrimPrefix(name, uniquePrefix)) || m.State == queue.Failed && !m.meta().isRoot() {
 			return inconsistent("%s/%s holds a unique key, but no live message or failed flow has that key", q.name, n.ID)
 		}
 	}
 	return nil
 }
 
-// liveMeta returns the Meta of the message in a note. It is zero unless that
-// message is live.
-func (q *queueTx) liveMeta(n Note) *Meta {
+// liveMeta returns the Meta of a child. It is zero unless the child is live.
+func (q *queueTx) liveMeta(n ChildNote) *Meta {
 	for _, m := range q.slot(n.ID).selected(n.Generation) {
 		return m.meta()
 	}
@@ -165,11 +169,13 @@ func (q *queueTx) checkMeta(m Ref) error {
 	}
 	live, failed := 0, 0
 	for i := range x.Children {
-		if n := q.storedNote(childName(m.Generation, i)); n.State == "" {
-			if live++; n.ID == "" || q.tx.queue(n.Queue).liveMeta(n).Parent.Generation != m.Generation {
+		n := q.child(m.Generation, i)
+		if n.live() {
+			live++
+			if n.ID == "" || q.tx.queue(n.Queue).liveMeta(n).Parent.Generation != m.Generation {
 				return inconsistent("%s/%s waits for child %d, which is not live", q.name, m.ID, i)
 			}
-		} else if n.FailedName != "" && !q.tx.failedOf(n).Message.meta().Optional {
+		} else if n.FailedName != "" && !q.tx.failedOf(n.ending()).Message.meta().Optional {
 			failed++
 		}
 	}

@@ -23,7 +23,7 @@ func TestCheckFindsInconsistencies(t *testing.T) {
 	editParent := func(edit func(*Meta)) func(*queueTx) {
 		return func(q *queueTx) {
 			child := q.slot("live").front()
-			q.updateParent(child, Note{ID: "live", Generation: child.Generation}, edit)
+			q.updateParent(child, OutcomeNote{ID: "live", Generation: child.Generation}, edit)
 		}
 	}
 	faults := map[string]func(*queueTx){
@@ -33,9 +33,9 @@ func TestCheckFindsInconsistencies(t *testing.T) {
 			s := q.slot("live")
 			q.writeSlot("live", s, Slot{Pending: s.Pending.edited(func(x *Meta) { x.Parent = queue.Ref{} })})
 		},
-		"extra child note":      func(q *queueTx) { q.putNote(childName("x", 0), Note{ID: "x"}) },
-		"extra unique key":      func(q *queueTx) { q.putNote(uniqueNote+"x", q.storedNote(uniqueNote+digest("live"))) },
-		"extra outcome":         func(q *queueTx) { q.putNote(lastNote+"x", Note{ID: "x", State: queue.Completed}) },
+		"extra child note":      func(q *queueTx) { q.putNote(childName("x", 0), ChildNote{ID: "x"}) },
+		"extra unique key":      func(q *queueTx) { q.putNote(uniqueName("x"), storedNote[Note](q, uniqueName(digest("live")))) },
+		"extra outcome":         func(q *queueTx) { q.putNote(lastName("x"), OutcomeNote{ID: "x", State: queue.Completed}) },
 		"periodic count":        func(q *queueTx) { q.Counts.Periodic-- },
 		"waiting count":         func(q *queueTx) { q.Counts.Waiting++ },
 		"not extended":          func(q *queueTx) { q.Extended = false },

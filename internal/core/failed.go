@@ -48,13 +48,13 @@ func (q *queueTx) giveUp(id string, s Slot, m Message) string {
 }
 
 // addFailed stores m as failed and returns its outcome.
-func (q *queueTx) addFailed(name, id string, m Message, at int64) Note {
+func (q *queueTx) addFailed(name, id string, m Message, at int64) OutcomeNote {
 	if m.Attempts > 0 || m.DelayedAt != 0 { // only the producer's due time outlasts a failure
 		m.NotBefore, m.DelayedAt = 0, 0
 	}
 	m.State, m.Lease, m.Returned = queue.Failed, nil, ""
 	q.putFailed(q.Namespace, name, Failed{q.name, id, at, &m})
-	return Note{ID: id, Generation: m.Generation, State: queue.Failed, EndedAt: at, Error: m.LastError, Namespace: q.Namespace, FailedName: name}
+	return OutcomeNote{ID: id, Generation: m.Generation, State: queue.Failed, EndedAt: at, Error: m.LastError, Namespace: q.Namespace, FailedName: name}
 }
 
 func (q *queueTx) putFailed(namespace, name string, f Failed) {
@@ -126,7 +126,7 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 	m.Returned, m.Uncounted, m.Expiries = reprocessed, m.Attempts, 0
 	tx.trackUnhandled(&m)
 	q.removeFailed(o.Namespace, name, f, &q.Counters.Reprocessed)
-	q.replaceFailure(f, Note{})
+	q.replaceFailure(f, OutcomeNote{})
 	q.putSlot(f.ID, s, Slot{s.Pending, &m})
 	q.takeUnique(f.ID, &m)
 	q.childReprocessed(f.ID, &m)
@@ -143,11 +143,11 @@ func (tx *Tx) purge(namespace, name string, only queue.Failure) error {
 }
 
 func (q *queueTx) purge(namespace, name string, f Failed) {
-	q.endFailed(namespace, name, f, Note{State: queue.Failed, EndedAt: f.FailedAt, Error: f.Message.LastError})
+	q.endFailed(namespace, name, f, OutcomeNote{State: queue.Failed, EndedAt: f.FailedAt, Error: f.Message.LastError})
 }
 
 // endFailed removes a failed message for good. n says how it ended.
-func (q *queueTx) endFailed(namespace, name string, f Failed, n Note) {
+func (q *queueTx) endFailed(namespace, name string, f Failed, n OutcomeNote) {
 	m := f.Message
 	n.ID, n.Generation = f.ID, m.Generation
 	q.removeFailed(namespace, name, f, &q.Counters.Purged)
@@ -158,8 +158,8 @@ func (q *queueTx) endFailed(namespace, name string, f Failed, n Note) {
 }
 
 // replaceFailure replaces the outcome that points to f.
-func (q *queueTx) replaceFailure(f Failed, n Note) {
+func (q *queueTx) replaceFailure(f Failed, n OutcomeNote) {
 	if name, _ := q.outcomeNote(f.ID, f.Message.Generation); name != "" {
-		q.putNote(name, n)
+		q.putOutcome(name, n)
 	}
 }

@@ -14,6 +14,33 @@ import (
 // waiting reports whether m must not be claimed because of its children.
 func (m *Message) waiting() bool { return m.meta().LiveChildren > 0 && m.Attempts == 0 }
 
+// child returns the note of a parent's child. It is zero if there is none.
+func (q *queueTx) child(parent string, position int) ChildNote {
+	return storedNote[ChildNote](q, childName(parent, position))
+}
+
+func (n ChildNote) live() bool { return n.State == "" }
+
+func (n ChildNote) ref() queue.Ref {
+	return queue.Ref{Queue: n.Queue, ID: n.ID, Generation: n.Generation}
+}
+
+// ending returns the outcome of the child.
+func (n ChildNote) ending() OutcomeNote {
+	return OutcomeNote{
+		ID: n.ID, Generation: n.Generation, State: n.State, EndedAt: n.EndedAt,
+		Result: n.Result, Error: n.Error, Namespace: n.Namespace, FailedName: n.FailedName,
+	}
+}
+
+// asChild returns the note of a child in queueName that has the outcome n.
+func (n OutcomeNote) asChild(queueName string) ChildNote {
+	return ChildNote{
+		Queue: queueName, ID: n.ID, Generation: n.Generation, State: n.State, EndedAt: n.EndedAt,
+		Result: n.Result, Error: n.Error, Namespace: n.Namespace, FailedName: n.FailedName,
+	}
+}
+
 // enqueueFlow adds a flow in depth-first order and appends the results to out.
 func (tx *Tx) enqueueFlow(f queue.Flow, parent queue.Ref, position int, out []queue.Enqueued) ([]queue.Enqueued, error) {
 	x := Meta{Children: len(f.Children), LiveChildren: len(f.Children), Parent: parent, Position: position, Optional: f.Optional}
@@ -22,7 +49,7 @@ func (tx *Tx) enqueueFlow(f queue.Flow, parent queue.Ref, position int, out []qu
 		return out, err
 	}
 	if parent.ID != "" {
-		tx.queue(parent.Queue).putNote(childName(parent.Generation, position), Note{Queue: e.Queue, ID: e.ID, Generation: e.Generation})
+		tx.queue(parent.Queue).putNote(childName(parent.Generation, position), ChildNote{Queue: e.Queue, ID: e.ID, Generation: e.Generation})
 	}
 	for i, child := range f.Children {
 		if out, err = tx.enqueueFlow(child, e.Ref(), i, out); err != nil {
@@ -34,12 +61,12 @@ func (tx *Tx) enqueueFlow(f queue.Flow, parent queue.Ref, position int, out []qu
 
 // find returns a live or failed message, and the outcome of a failed one. It
 // returns nil if there is none or a removal hides it.
-func (q *queueTx) find(id, generation string) (m *Message, failure Note) {
+func (q *queueTx) find(id, generation string) (m *Message, failure OutcomeNote) {
 	for _, m := range q.visibleSlot(id).selected(generation) {
-		return m, Note{}
+		return m, OutcomeNote{}
 	}
 	if q.hides(queue.Failed) {
-		return nil, Note{}
+		return nil, OutcomeNote{}
 	}
 	return q.findFailed(id, generation)
 }
@@ -53,11 +80,11 @@ func (q *queueTx) findStored(id, generation string) *Message {
 	return m
 }
 
-func (q *queueTx) findFailed(id, generation string) (*Message, Note) {
+func (q *queueTx) findFailed(id, generation string) (*Message, OutcomeNote) {
 	if _, n := q.outcomeNote(id, generation); n.FailedName != "" {
 		return q.tx.failedOf(n).Message, n
 	}
-	return nil, Note{}
+	return nil, OutcomeNote{}
 }
 
 // checkFailedRoot returns a *queue.FailedFlowError if the generation, or the last
@@ -81,9 +108,9 @@ func (q *queueTx) checkFailedRootID(id string) error {
 	return nil
 }
 
-// updateParent stores n as the note of child and edits the parent's counts. It
+// updateParent stores n in the note of child and edits the parent's counts. It
 // returns the edited parent as find does.
-func (q *queueTx) updateParent(child *Message, n Note, edit func(*Meta)) (parent *Message, failure Note) {
+func (q *queueTx) updateParent(child *Message, n OutcomeNote, edit func(*Meta)) (parent *Message, failure OutcomeNote) {
 	ref := child.meta().Parent
 	if ref.ID == "" {
 		return nil, failure
@@ -92,8 +119,7 @@ func (q *queueTx) updateParent(child *Message, n Note, edit func(*Meta)) (parent
 	if parent, failure = pq.find(ref.ID, ref.Generation); parent == nil {
 		return nil, failure
 	}
-	n.Queue = q.name
-	pq.putNote(childName(ref.Generation, child.Meta.Position), n)
+	pq.putNote(childName(ref.Generation, child.Meta.Position), n.asChild(q.name))
 	if parent = parent.edited(edit); failure.FailedName != "" {
 		old := q.tx.failedOf(failure)
 		q.tx.write(failedKey(failure.Namespace, failure.FailedName), old, Failed{old.Queue, old.ID, old.FailedAt, parent})
@@ -106,7 +132,7 @@ func (q *queueTx) updateParent(child *Message, n Note, edit func(*Meta)) (parent
 
 // childEnded reports the outcome of m to its parent, and fails a waiting parent
 // that required a success.
-func (q *queueTx) childEnded(m *Message, n Note) {
+func (q *queueTx) childEnded(m *Message, n OutcomeNote) {
 	fatal := n.State != queue.Completed && !m.meta().Optional
 	parent, _ := q.updateParent(m, n, func(x *Meta) {
 		x.LiveChildren--
@@ -132,7 +158,7 @@ func (q *queueTx) childEnded(m *Message, n Note) {
 // childReprocessed makes the parent of m wait for it again.
 func (q *queueTx) childReprocessed(id string, m *Message) {
 	required := !m.meta().Optional
-	parent, failure := q.updateParent(m, Note{ID: id, Generation: m.Generation}, func(x *Meta) {
+	parent, failure := q.updateParent(m, OutcomeNote{ID: id, Generation: m.Generation}, func(x *Meta) {
 		x.LiveChildren++
 		if required {
 			x.FailedChildren--
@@ -144,7 +170,7 @@ func (q *queueTx) childReprocessed(id string, m *Message) {
 }
 
 // childPurged records that the failed message m will never succeed.
-func (q *queueTx) childPurged(m *Message, n Note) {
+func (q *queueTx) childPurged(m *Message, n OutcomeNote) {
 	q.updateParent(m, n, func(x *Meta) {
 		if !m.Meta.Optional {
 			x.FailedChildren, x.LostChild = x.FailedChildren-1, true
@@ -168,12 +194,12 @@ func (tx *Tx) children(ref queue.Ref, from int) (page childrenPage, err error) {
 	page.Generation, page.Total = parent.Generation, parent.meta().Children
 	caughtUp := map[string]bool{}
 	for i := from; i < min(page.Total, from+removeStep); i++ {
-		n := q.storedNote(childName(parent.Generation, i))
+		n := q.child(parent.Generation, i)
 		if n.ID == "" {
 			return page, inconsistent("%s/%s has no record of child %d", ref.Queue, ref.ID, i)
 		}
-		out := n.outcome(queue.Ref{Queue: n.Queue, ID: n.ID})
-		if n.State == "" {
+		out := n.ending().outcome(n.ref())
+		if n.live() {
 			if !caughtUp[n.Queue] {
 				caughtUp[n.Queue] = true
 				tx.queue(n.Queue).catchUp(0)

@@ -167,7 +167,7 @@ func (f *fixture) interruptRemoval(name string, removal Removal) {
 	f.is(f.write(func(tx *Tx) error {
 		q := tx.writable(name)
 		q.Removal = removal
-		q.putNote(removalNote, Note{Expires: atOnce})
+		q.putNote(removalName, RemovalNote{Expires: atOnce})
 		return nil
 	}), nil)
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -8,41 +9,111 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A Note is what a queue remembers about a generation outside its slot. The
-// start of its name says what for.
-type Note struct {
-	Queue      string      `json:"queue,omitzero"` // of a child
+// A Note is a record of the note table: something that a queue remembers about a
+// generation outside its slot. It is one of the five types below. They share a
+// table because one index and one sweep expire them all.
+type Note interface {
+	// expiry returns the time from which a sweep may delete the note, or 0.
+	expiry() int64
+}
+
+// An OutcomeNote says how a generation ended. Its name is lastName for the
+// generation of an ID that ended last, and pastName for earlier ones.
+type OutcomeNote struct {
 	ID         string      `json:"id,omitzero"`
 	Generation string      `json:"gen,omitzero"`
-	State      queue.State `json:"state,omitzero"` // how it ended; empty while it is live
+	State      queue.State `json:"state,omitzero"`
+	EndedAt    int64       `json:"at,omitzero"`
+	Result     string      `json:"result,omitzero"`
+	Error      string      `json:"error,omitzero"`
+	Namespace  string      `json:"namespace,omitzero"` // of the failed record
+	FailedName string      `json:"failed,omitzero"`    // empty once that is gone
+	Expires    int64       `json:"expires,omitzero"`   // 0 while there is a failed record
+}
+
+// A UniqueNote names the owner of a unique key.
+type UniqueNote struct {
+	ID         string `json:"id,omitzero"`
+	Generation string `json:"gen,omitzero"`
+	Expires    int64  `json:"expires,omitzero"` // set once the owner has completed
+}
+
+// A ChildNote describes one child of a parent. It is kept in the parent's queue
+// for as long as the parent.
+type ChildNote struct {
+	Queue      string `json:"queue,omitzero"`
+	ID         string `json:"id,omitzero"`
+	Generation string `json:"gen,omitzero"`
+
+	// These are as in OutcomeNote, and zero while the child is live.
+	State      queue.State `json:"state,omitzero"`
 	EndedAt    int64       `json:"at,omitzero"`
 	Result     string      `json:"result,omitzero"`
 	Error      string      `json:"error,omitzero"`
 	Namespace  string      `json:"namespace,omitzero"`
 	FailedName string      `json:"failed,omitzero"`
+}
+
+// A FlowNote marks a parent that is gone while its child notes are not. It
+// expires at once, so that the next sweep deletes them.
+type FlowNote struct {
+	Generation string      `json:"gen,omitzero"`   // of the parent
+	State      queue.State `json:"state,omitzero"` // queue.Cancelled: cancel the children too
 	Expires    int64       `json:"expires,omitzero"`
 }
 
-// Names of notes.
-const (
-	lastNote   = "last:"   // ID: outcome of the generation of that ID that ended last
-	pastNote   = "past:"   // GENERATION: outcome of an earlier one
-	uniqueNote = "unique:" // DIGEST: owner of a unique key
-	childNote  = "child:"  // GENERATION:POSITION: a child of that parent
+// A RemovalNote marks a queue whose removal is unfinished. It expires at once,
+// so that the next sweep continues the removal.
+type RemovalNote struct {
+	Expires int64 `json:"expires,omitzero"`
+}
 
-	// These mark unfinished work. They expire at once, so that a sweep does it.
-	flowNote    = "flow:" // GENERATION: the parent is gone, and its child notes are not
-	removalNote = "removal"
+func (n OutcomeNote) expiry() int64 { return n.Expires }
+func (n UniqueNote) expiry() int64  { return n.Expires }
+func (n ChildNote) expiry() int64   { return 0 }
+func (n FlowNote) expiry() int64    { return n.Expires }
+func (n RemovalNote) expiry() int64 { return n.Expires }
+
+// The start of a note's name determines its type.
+const (
+	lastPrefix   = "last:"
+	pastPrefix   = "past:"
+	uniquePrefix = "unique:"
+	childPrefix  = "child:"
+	flowPrefix   = "flow:"
+	removalName  = "removal"
 )
+
+func lastName(id string) string         { return lastPrefix + id }
+func pastName(generation string) string { return pastPrefix + generation }
+func uniqueName(digest string) string   { return uniquePrefix + digest }
+func flowName(parent string) string     { return flowPrefix + parent }
+
+func childName(parent string, position int) string {
+	return fmt.Sprintf("%s%s:%04d", childPrefix, parent, position)
+}
+
+// decodeNote is the part of Decode for the note table.
+func decodeNote(name string, unmarshal func(any) error) (any, error) {
+	switch {
+	case strings.HasPrefix(name, lastPrefix), strings.HasPrefix(name, pastPrefix):
+		return decode(unmarshal, func(n OutcomeNote) bool { return n.ID != "" && n.Expires >= 0 })
+	case strings.HasPrefix(name, uniquePrefix):
+		return decode(unmarshal, func(n UniqueNote) bool { return n.ID != "" && n.Expires >= 0 })
+	case strings.HasPrefix(name, childPrefix):
+		return decode(unmarshal, func(n ChildNote) bool { return n.ID != "" })
+	case strings.HasPrefix(name, flowPrefix):
+		return decode(unmarshal, func(n FlowNote) bool { return n.Expires > 0 })
+	case name == removalName:
+		return decode(unmarshal, func(n RemovalNote) bool { return n.Expires > 0 })
+	}
+	return nil, errors.New("unknown kind of note")
+}
 
 // atOnce is a time that has passed.
 const atOnce = 1
 
 func noteKey(queueName, name string) string { return noteTable + " " + queueName + " " + name }
-
-func childName(parent string, position int) string {
-	return fmt.Sprintf("%s%s:%04d", childNote, parent, position)
-}
 
 // timeKey returns the key in an index by time, or "" if at is 0.
 func timeKey(index string, at int64, queueName, name string) string {
@@ -85,23 +156,39 @@ func queueOf(e indexEntry) string {
 }
 
 // storedNote returns a note even if it has expired. It is zero if there is none.
-func (q *queueTx) storedNote(name string) Note {
-	n, _ := get[Note](q.tx, noteKey(q.name, name))
+func storedNote[T Note](q *queueTx, name string) T {
+	n, _ := get[T](q.tx, noteKey(q.name, name))
 	return n
 }
 
-// note returns a note that has not expired.
-func (q *queueTx) note(name string) (n Note, ok bool) {
-	n = q.storedNote(name)
-	return n, n != Note{} && (n.Expires == 0 || n.Expires > q.tx.Now.Millis())
+// currentNote returns a note that has not expired. It is zero if there is none.
+func currentNote[T Note](q *queueTx, name string) (T, bool) {
+	n, ok := get[T](q.tx, noteKey(q.name, name))
+	if !ok || n.expiry() != 0 && n.expiry() <= q.tx.Now.Millis() {
+		var none T
+		return none, false
+	}
+	return n, true
 }
 
-// putNote stores a note, or deletes it if n is zero.
+// putNote stores a note, or deletes it if n is nil.
 func (q *queueTx) putNote(name string, n Note) {
-	old := q.storedNote(name)
+	old := storedNote[Note](q, name)
 	set(q.tx, noteKey(q.name, name), old, n)
-	q.tx.moveEntry(timeKey(expiryIndex, old.Expires, q.name, name), timeKey(expiryIndex, n.Expires, q.name, name), name)
-	q.Extended = q.Extended || n != Note{}
+	q.tx.moveEntry(q.expiryKey(name, old), q.expiryKey(name, n), name)
+	if n != nil {
+		q.Extended = true
+	}
+}
+
+func (q *queueTx) deleteNote(name string) { q.putNote(name, nil) }
+
+// expiryKey returns the key of a note in expiryIndex, or "" if it has none.
+func (q *queueTx) expiryKey(name string, n Note) string {
+	if n == nil {
+		return ""
+	}
+	return timeKey(expiryIndex, n.expiry(), q.name, name)
 }
 
 // names returns the first limit names in the queue's part of a table.
@@ -124,17 +211,20 @@ func (tx *Tx) sweep() (done bool) {
 		if due == nil {
 			return true
 		}
-		q, name := tx.queue(queueOf(due[0])), due[0].id
-		switch n := q.storedNote(name); {
-		case timeKey(expiryIndex, n.Expires, q.name, name) != due[0].key:
+		q := tx.queue(queueOf(due[0]))
+		name := due[0].id
+		note := storedNote[Note](q, name)
+		if q.expiryKey(name, note) != due[0].key {
 			abortIf(inconsistent("index entry %q has no outcome or unique key", due[0].key))
-		case name == removalNote:
+		}
+		switch note := note.(type) {
+		case RemovalNote:
 			q.continueRemoval()
 			return false
-		case strings.HasPrefix(name, flowNote):
-			q.dropChild(name)
+		case FlowNote:
+			q.dropChild(name, note)
 		default:
-			q.putNote(name, Note{})
+			q.deleteNote(name)
 		}
 	}
 	return false

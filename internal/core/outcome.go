@@ -14,11 +14,11 @@ const (
 	byReplace = "replaced"
 )
 
-func cancelled(reason string) Note { return Note{State: queue.Cancelled, Error: reason} }
+func cancelled(reason string) OutcomeNote { return OutcomeNote{State: queue.Cancelled, Error: reason} }
 
 // finish removes the generation m from its slot and increments counter. Every
 // way in which a live message ends goes through it. n says how it ended.
-func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64, n Note) {
+func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64, n OutcomeNote) {
 	*counter++
 	q.putSlot(id, s, s.replace(m, nil))
 	if !q.Extended && n.State != queue.Failed {
@@ -40,44 +40,53 @@ func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64, n Note)
 
 // recordOutcome makes n the last outcome of its ID. Even if n is not retained,
 // an earlier outcome must stop being the last.
-func (q *queueTx) recordOutcome(m *Message, n Note) {
-	name := lastNote + n.ID
-	if earlier, ok := q.note(name); ok {
-		q.putNote(pastNote+earlier.Generation, earlier)
+func (q *queueTx) recordOutcome(m *Message, n OutcomeNote) {
+	name := lastName(n.ID)
+	if earlier, ok := currentNote[OutcomeNote](q, name); ok {
+		q.putNote(pastName(earlier.Generation), earlier)
 	}
 	if n.State == queue.Failed {
 		n.Error = "" // the failed record has it
 	} else {
 		n = q.retained(m, n)
 	}
-	q.putNote(name, n)
+	q.putOutcome(name, n)
+}
+
+// putOutcome stores an outcome, or deletes it if n is zero.
+func (q *queueTx) putOutcome(name string, n OutcomeNote) {
+	if n == (OutcomeNote{}) {
+		q.deleteNote(name)
+	} else {
+		q.putNote(name, n)
+	}
 }
 
 // retained returns n with its expiry time, or zero if that has passed.
-func (q *queueTx) retained(m *Message, n Note) Note {
+func (q *queueTx) retained(m *Message, n OutcomeNote) OutcomeNote {
 	retention := cmp.Or(m.meta().Retention, q.Settings.Retention)
 	if m.meta().Awaited {
 		retention = max(retention, rules.WaitRetention.Milliseconds())
 	}
 	if n.Expires = n.EndedAt + retention; retention == 0 || n.Expires <= q.tx.Now.Millis() || q.Removal == deleteQueue {
-		return Note{}
+		return OutcomeNote{}
 	}
 	return n
 }
 
 // outcomeNote returns the outcome of a generation, or the last one of the ID if
 // generation is empty. The name is empty if there is none.
-func (q *queueTx) outcomeNote(id, generation string) (name string, n Note) {
-	for _, name := range []string{lastNote + id, pastNote + generation} {
-		if n, ok := q.note(name); ok && n.ID == id && (generation == "" || n.Generation == generation) {
+func (q *queueTx) outcomeNote(id, generation string) (name string, n OutcomeNote) {
+	for _, name := range []string{lastName(id), pastName(generation)} {
+		if n, ok := currentNote[OutcomeNote](q, name); ok && n.ID == id && (generation == "" || n.Generation == generation) {
 			return name, n
 		}
 	}
-	return "", Note{}
+	return "", OutcomeNote{}
 }
 
 // failedOf returns the failed record that an outcome points to.
-func (tx *Tx) failedOf(n Note) Failed {
+func (tx *Tx) failedOf(n OutcomeNote) Failed {
 	f, err := tx.failed(n.Namespace, n.FailedName)
 	if err != nil || f.Message.Generation != n.Generation {
 		abortIf(inconsistent("the outcome of %s has no failed message", n.ID))
@@ -99,7 +108,7 @@ func (s Slot) selected(generation string) (list []*Message) {
 func (tx *Tx) outcome(ref queue.Ref) queue.Outcome {
 	q := tx.queue(ref.Queue)
 	if q.Removal == deleteQueue {
-		return Note{}.outcome(ref)
+		return OutcomeNote{}.outcome(ref)
 	}
 	for _, m := range q.visibleSlot(ref.ID).selected(ref.Generation) {
 		ref.Generation = m.Generation
@@ -117,7 +126,7 @@ func (tx *Tx) outcome(ref queue.Ref) queue.Outcome {
 	return n.outcome(ref)
 }
 
-func (n Note) outcome(ref queue.Ref) queue.Outcome {
+func (n OutcomeNote) outcome(ref queue.Ref) queue.Outcome {
 	ref.Generation = cmp.Or(n.Generation, ref.Generation)
 	return queue.Outcome{
 		Ref: ref, State: cmp.Or(n.State, queue.Unknown), Result: optionalBytes(n.Result), Error: n.Error,

@@ -183,7 +183,8 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 			return q.Next <= MaxNumber && (q.Removal == "" || removals[q.Removal] != nil) && validate.Settings(q.Settings.public()) == nil
 		})
 	case noteTable:
-		return decode(unmarshal, func(n Note) bool { return n != Note{} && n.Expires >= 0 })
+		_, name := splitKey(key)
+		return decodeNote(name, unmarshal)
 	case periodicTable:
 		return decode(unmarshal, func(p Periodic) bool {
 			return p.Next > 0 && p.PlannedAt >= 0 && p.Payload != "" && p.Timing.Every >= 0 && (p.Timing.Every == 0) != (p.Timing.Cron == "") && p.Meta.valid()

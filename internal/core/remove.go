@@ -95,29 +95,29 @@ func (q *queueTx) continueRemoval() (done bool) {
 	if q.Removal == deleteQueue && q.Extended {
 		// Finish the cancellations of flows before their markers are deleted.
 		for ; budget > 0; budget-- {
-			markers := q.names(noteTable, flowNote, 1)
+			markers := q.names(noteTable, flowPrefix, 1)
 			if markers == nil {
 				break
 			}
-			q.dropChild(markers[0])
+			q.dropChild(markers[0], storedNote[FlowNote](q, markers[0]))
 		}
 		for _, name := range q.names(periodicTable, "", budget) {
 			q.putPeriodic(name, Periodic{})
 			budget--
 		}
 		for _, name := range q.names(noteTable, "", budget) {
-			q.putNote(name, Note{})
+			q.deleteNote(name)
 			budget--
 		}
 	}
 	if q.Extended {
 		// A parent elsewhere may wait for these messages, and nobody may ever
 		// change this queue again. So a sweep resumes the removal too.
-		var marker Note
 		if budget == 0 {
-			marker.Expires = atOnce
+			q.putNote(removalName, RemovalNote{Expires: atOnce})
+		} else {
+			q.deleteNote(removalName)
 		}
-		q.putNote(removalNote, marker)
 	}
 	if budget == 0 {
 		return false

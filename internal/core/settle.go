@@ -45,7 +45,7 @@ func (tx *Tx) checkReceipt(r queue.Receipt, s Slot) error {
 func (tx *Tx) ack(r queue.Receipt, result []byte) error {
 	q, s, err := tx.claimed(r)
 	if err == nil {
-		q.finish(r.ID, s, s.Claimed, &q.Counters.Completed, Note{State: queue.Completed, Result: string(result)})
+		q.finish(r.ID, s, s.Claimed, &q.Counters.Completed, OutcomeNote{State: queue.Completed, Result: string(result)})
 	}
 	return err
 }

@@ -29,9 +29,15 @@ const ExportBytes = 4 << 20
 
 // inlineBytes returns the size of the long texts in a note or periodic record.
 func inlineBytes(record any) int {
-	n, _ := record.(Note)
-	p, _ := record.(Periodic)
-	return len(n.Result) + len(n.Error) + len(p.Payload)
+	switch r := record.(type) {
+	case OutcomeNote:
+		return len(r.Result) + len(r.Error)
+	case ChildNote:
+		return len(r.Result) + len(r.Error)
+	case Periodic:
+		return len(r.Payload)
+	}
+	return 0
 }
 
 // ErrMarker is returned by Import if its precondition does not hold.
@@ -145,10 +151,8 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 func (tx *Tx) visibleRecord(key string, record any) any {
 	name, id := splitKey(key)
 	switch r := record.(type) {
-	case Note:
-		if id == removalNote { // its effect on other records is not known yet
-			abortIf(unfinishedRemoval(name))
-		}
+	case RemovalNote: // its effect on other records is not known yet
+		abortIf(unfinishedRemoval(name))
 	case Slot:
 		if q := tx.queue(name); q.Removal != "" {
 			return orNil(q.visibleSlot(id))
@@ -272,8 +276,8 @@ func Cancellations(records []Record) (notes []Record) {
 			if m.State == queue.Processing && m.meta().Cancelled {
 				parent := "copied-" + m.Generation
 				notes = append(notes,
-					Record{noteKey(m.Queue, flowNote+parent), Note{Generation: parent, State: queue.Cancelled, Expires: atOnce}},
-					Record{noteKey(m.Queue, childName(parent, 0)), Note{Queue: m.Queue, ID: m.ID, Generation: m.Generation}})
+					Record{noteKey(m.Queue, flowName(parent)), FlowNote{Generation: parent, State: queue.Cancelled, Expires: atOnce}},
+					Record{noteKey(m.Queue, childName(parent, 0)), ChildNote{Queue: m.Queue, ID: m.ID, Generation: m.Generation}})
 			}
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A note names the owner of a unique key. It does not expire while that is a
-// live message or the failed root of a flow. If a Replace waits behind a claimed
-// generation, both have the key and the newer one owns it.
+// A UniqueNote does not expire while the key's owner is a live message or the
+// failed root of a flow. If a Replace waits behind a claimed generation, both
+// have the key and the newer one owns it.
 
 // digest returns the stored form of a unique key, which may be any text.
 func digest(key string) string {
@@ -18,11 +18,11 @@ func digest(key string) string {
 }
 
 // uniqueOwner returns the generation that holds a unique key, if one does.
-func (q *queueTx) uniqueOwner(digest string) (owner Note, held bool) {
+func (q *queueTx) uniqueOwner(digest string) (owner UniqueNote, held bool) {
 	if digest == "" {
 		return owner, false
 	}
-	return q.note(uniqueNote + digest)
+	return currentNote[UniqueNote](q, uniqueName(digest))
 }
 
 // needsUnique reports whether m keeps others from taking the key. m may be nil.
@@ -33,7 +33,7 @@ func (m *Message) needsUnique(digest string) bool {
 // takeUnique makes m the owner of its unique key.
 func (q *queueTx) takeUnique(id string, m *Message) {
 	if key := m.meta().Unique; key != "" {
-		q.putNote(uniqueNote+key, Note{ID: id, Generation: m.Generation})
+		q.putNote(uniqueName(key), UniqueNote{ID: id, Generation: m.Generation})
 	}
 }
 
@@ -47,7 +47,7 @@ func (q *queueTx) releaseUnique(id string, m *Message) {
 	if older := q.slot(id).Claimed; older.needsUnique(key) {
 		q.takeUnique(id, older)
 	} else {
-		q.putNote(uniqueNote+key, Note{})
+		q.deleteNote(uniqueName(key))
 	}
 }
 
@@ -59,16 +59,16 @@ func (q *queueTx) startUniqueWindow(id string, m *Message) {
 		q.releaseUnique(id, m)
 		return
 	}
-	window := Note{ID: id, Generation: m.Generation, Expires: q.tx.Now.Millis() + x.UniqueFor}
+	window := UniqueNote{ID: id, Generation: m.Generation, Expires: q.tx.Now.Millis() + x.UniqueFor}
 	owner, held := q.uniqueOwner(x.Unique)
 	if !held || owner.Generation == m.Generation || owner.Expires != 0 && owner.Expires < window.Expires {
-		q.putNote(uniqueNote+x.Unique, window)
+		q.putNote(uniqueName(x.Unique), window)
 	}
 }
 
 // replaceOwner prepares a Replace of the live owner of in's unique key, and
 // returns the ID that the new message must have.
-func (q *queueTx) replaceOwner(owner Note, in queue.Message) (id string, err error) {
+func (q *queueTx) replaceOwner(owner UniqueNote, in queue.Message) (id string, err error) {
 	if owner.ID == in.ID {
 		return in.ID, nil
 	}

@@ -45,13 +45,14 @@ local function checkNote(key, queue, name)
   local q = tx.queue(queue)
   local n = q:storedNote(name)
   checkIndexed(q:index('note'), name .. '\t')
+  local kind = tx.noteType(name)
   if n.Expires then
     checkIndexed(index('expiry '), timeKey(n.Expires, queue, name))
-  elseif find(name, '^unique:') then
+  elseif kind == 'UniqueNote' then
     local m = n.ID and q:findStored(n.ID, n.Generation)
     local holds = needsUnique(m, sub(name, #'unique:' + 1)) and (m.State ~= 'failed' or tx.isRoot(m.Meta))
     check(holds, 'no live message or failed flow holds', key)
-  elseif not find(name, '^child:') then
+  elseif kind ~= 'ChildNote' then
     tx.failedOf(n)
   end
 end

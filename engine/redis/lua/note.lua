@@ -1,6 +1,17 @@
 local AT_ONCE = 1
 local REMOVE_STEP = 500
 
+-- NOTE_TYPES maps the start of a note's name to its type in package core, which
+-- lists the fields of each.
+local NOTE_TYPES = {
+  last = 'OutcomeNote', past = 'OutcomeNote', unique = 'UniqueNote', child = 'ChildNote', flow = 'FlowNote',
+  removal = 'RemovalNote',
+}
+
+function tx.noteType(name)
+  return NOTE_TYPES[string.match(name, '^%l*')] or refuse('inconsistent', 'unknown kind of note', name)
+end
+
 local function childName(parent, position)
   return string.format('child:%s:%04d', parent, position or 0)
 end
@@ -58,11 +69,12 @@ function calls.sweep()
     local e = tx.dueEntries('expiry ', 1)[1]
     if not e then return true end
     local q = tx.resolveNote(e)
-    if e.id == 'removal' then
+    local kind = tx.noteType(e.id)
+    if kind == 'RemovalNote' then
       calls.continueRemoval(q.name)
       break
     end
-    if find(e.id, '^flow:') then q:dropChild(e.id) else q:putNote(e.id, NONE) end
+    if kind == 'FlowNote' then q:dropChild(e.id) else q:putNote(e.id, NONE) end
     if work > STEP_WORK then break end
   end
   return false

@@ -21,10 +21,11 @@ function tx.visibleRecord(kind, e)
   elseif kind == 'note' or kind == 'periodic' then
     local key = kind .. ' ' .. e.key
     local _, queue, name = splitKey(key)
-    if kind == 'note' and name == 'removal' then refuse('unfinishedRemoval', queue) end
+    local recordType = kind == 'note' and tx.noteType(name) or 'Periodic'
+    if recordType == 'RemovalNote' then refuse('unfinishedRemoval', queue) end
     local r = get(plainRecord, key) or mismatch(e)
     tx.bytes = tx.bytes + #(r.Result or '') + #(r.Error or '') + #(r.Payload or '')
-    return {Key = key, Value = {kind == 'note' and 'Note' or 'Periodic', r}}
+    return {Key = key, Value = {recordType, r}}
   elseif kind == 'queue' then
     if tx.queue(e.id).Removal == 'queue' then return nil end
     local r = decodeQueue(encodeQueue((tx.queue(e.id):visible())))

@@ -196,7 +196,7 @@ func TestUnfinishedRemovalInSource(t *testing.T) {
 				records[i].Value = q
 			}
 		}
-		records = append(records, core.Record{Key: "note mail/out removal", Value: core.Note{Expires: 1}})
+		records = append(records, core.Record{Key: "note mail/out removal", Value: core.RemovalNote{Expires: 1}})
 		check(side(from).Import(ctx, "", "", records))
 		wantError(t, errOf(Copy(ctx, side(from), side(to), small)), queue.ErrNeedsOperator)
 		must(to.Status(ctx, queue.StatusOptions{}))

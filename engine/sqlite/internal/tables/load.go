@@ -94,7 +94,7 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 
 func validate(key string, record any) error {
 	if record == nil {
-		return corrupt("record %q has conflicting rows or invalid JSON", key)
+		return corrupt("record %q has conflicting rows or invalid values", key)
 	}
 	_, err := core.Decode(key, func(p any) error {
 		reflect.ValueOf(p).Elem().Set(reflect.ValueOf(record))

@@ -59,7 +59,7 @@ func rowsOf(rows []row, key string, record any) []row {
 	case core.Queue:
 		return append(rows, &queueRow{key, toJSON(r.Window), r})
 	case core.Note:
-		return append(rows, &noteRow{first, second, r})
+		return append(rows, newNoteRow(first, second, r))
 	case core.Periodic:
 		return append(rows, &periodicRow{first, second, toJSON(r.Meta), r})
 	case core.Failed:
@@ -216,22 +216,6 @@ func (r *failedRow) record(any) any {
 	m.State = queue.Failed
 	return core.Failed{Queue: r.queue, ID: r.id, FailedAt: r.failedAt, Message: m}
 }
-
-type noteRow struct {
-	queue, name string
-	core.Note
-}
-
-func (r *noteRow) columns(list []column) []column {
-	return append(list, []column{
-		{"queue", &r.queue}, {"name", &r.name}, {"expires", &r.Expires}, {"child_queue", &r.Queue}, {"id", &r.ID},
-		{"generation", &r.Generation}, {"state", (*string)(&r.State)}, {"ended_at", &r.EndedAt},
-		{"namespace", &r.Namespace}, {"failed_name", &r.FailedName}, {"error", &r.Error}, {"result", &r.Result},
-	}...)
-}
-
-func (r *noteRow) key() string    { return "note " + r.queue + " " + r.name }
-func (r *noteRow) record(any) any { return r.Note }
 
 type periodicRow struct {
 	queue, name, meta string

@@ -39,7 +39,11 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 		Queue    core.Queue
 		Slot     core.Slot
 		Failed   core.Failed
-		Note     core.Note
+		Outcome  core.OutcomeNote
+		Unique   core.UniqueNote
+		Child    core.ChildNote
+		Flow     core.FlowNote
+		Removal  core.RemovalNote
 		Periodic core.Periodic
 	}
 	fill(reflect.ValueOf(&r).Elem(), new(int64))
@@ -48,7 +52,12 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 	pending.Lease, pending.Returned = nil, ""
 	failed.Lease, failed.Returned, failed.DelayedAt, failed.State = nil, "", 0, queue.Failed
 
-	for key, want := range map[string]any{"queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed, "note q a": r.Note, "periodic q a": r.Periodic} {
+	records := map[string]any{
+		"queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed, "periodic q a": r.Periodic,
+		"note q last:a": r.Outcome, "note q unique:a": r.Unique, "note q child:a:0000": r.Child,
+		"note q flow:a": r.Flow, "note q removal": r.Removal,
+	}
+	for key, want := range records {
 		for m := range core.Refs(key, want) {
 			m.Payload.Object, m.Payload.Sum, m.Payload.Data = "", 0, nil
 		}
