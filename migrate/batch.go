@@ -23,7 +23,8 @@ const (
 func (r *migration) addAll(ctx context.Context, imp filestore.Import, m *marker) error {
 	var batch []filestore.Imported
 	var files []string
-	bytes, most := 0, cmp.Or(r.o.batch, batchMessages)
+	bytes := 0
+	most := cmp.Or(r.o.batch, batchMessages)
 	add := func() error {
 		if len(batch) == 0 {
 			return nil
@@ -33,7 +34,9 @@ func (r *migration) addAll(ctx context.Context, imp filestore.Import, m *marker)
 			return refused(err, files)
 		}
 		r.rep.Added += added
-		batch, files, bytes = batch[:0], files[:0], 0
+		batch = batch[:0]
+		files = files[:0]
+		bytes = 0
 		r.o.at("added")
 		return nil
 	}

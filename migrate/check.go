@@ -81,7 +81,10 @@ func (r *migration) checkOne(e *entry) (problem, err error) {
 
 // count sets the report's totals from the manifest.
 func (r *migration) count(m *marker) {
-	r.rep.Claimed, r.rep.Pending, r.rep.Failed, r.rep.Bytes = 0, 0, 0, 0
+	r.rep.Claimed = 0
+	r.rep.Pending = 0
+	r.rep.Failed = 0
+	r.rep.Bytes = 0
 	for _, e := range m.Entries {
 		if e.Skipped {
 			continue

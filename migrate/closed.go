@@ -12,7 +12,8 @@ import (
 // checkOpen returns an error unless m marks an open import into this store and
 // queue. If the import is closed, why is added to the error.
 func (r *migration) checkOpen(ctx context.Context, m *marker, why string) error {
-	store, dir := r.store.ID(), r.src.Dir()
+	store := r.store.ID()
+	dir := r.src.Dir()
 	switch {
 	case m.Store != store && m.State == markerClosed:
 		return m.conflict(ErrClosedSource, store, dir, "")

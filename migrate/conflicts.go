@@ -82,7 +82,8 @@ func eachListed(get func(queue.ListOptions) (queue.Page, error), see func(queue.
 		for _, e := range page.Entries {
 			see(e)
 		}
-		if o.After = page.Next; o.After == "" {
+		o.After = page.Next
+		if o.After == "" {
 			return nil
 		}
 	}

@@ -33,10 +33,12 @@ func inside(path, dir string) bool {
 	if err != nil {
 		return false
 	}
-	if dir, err = filepath.EvalSymlinks(dir); err != nil {
+	dir, err = filepath.EvalSymlinks(dir)
+	if err != nil {
 		return false
 	}
-	if dir, err = filepath.Abs(dir); err != nil {
+	dir, err = filepath.Abs(dir)
+	if err != nil {
 		return false
 	}
 	rel, err := filepath.Rel(dir, path)

@@ -65,7 +65,8 @@ func (r *migration) run(ctx context.Context) error {
 	if m != nil {
 		return r.resume(ctx, m)
 	}
-	if m, err = r.plan(ctx); err != nil || r.o.DryRun {
+	m, err = r.plan(ctx)
+	if err != nil || r.o.DryRun {
 		return err
 	}
 	r.o.at("checked")
@@ -91,7 +92,8 @@ func (r *migration) resume(ctx context.Context, m *marker) error {
 	if err := r.checkOpen(ctx, m, why); err != nil {
 		return err
 	}
-	r.rep.Resumed, r.rep.Token = true, m.Token
+	r.rep.Resumed = true
+	r.rep.Token = m.Token
 	r.count(m)
 	for _, e := range m.Entries {
 		if e.Skipped {
@@ -170,7 +172,9 @@ func (r *migration) compare(m *marker) error {
 	if err != nil {
 		return err
 	}
-	r.rep.Delivered, r.rep.Temps, r.rep.Strays = v.Delivered, v.Temps, v.Strays
+	r.rep.Delivered = v.Delivered
+	r.rep.Temps = v.Temps
+	r.rep.Strays = v.Strays
 	if changed := m.differences(v); changed != nil {
 		return &ProblemsError{ErrSourceChanged, changed}
 	}

@@ -33,10 +33,13 @@ func (r *migration) plan(ctx context.Context) (*marker, error) {
 	if err := r.checkRoles(v); err != nil {
 		return nil, err
 	}
-	if v, err = r.recoverSource(ctx, v); err != nil {
+	v, err = r.recoverSource(ctx, v)
+	if err != nil {
 		return nil, err
 	}
-	r.rep.Delivered, r.rep.Temps, r.rep.Strays = v.Delivered, v.Temps, v.Strays
+	r.rep.Delivered = v.Delivered
+	r.rep.Temps = v.Temps
+	r.rep.Strays = v.Strays
 	return r.validate(ctx, v)
 }
 
@@ -46,7 +49,8 @@ func (r *migration) validate(ctx context.Context, v v1.Survey) (m *marker, err e
 		Protocol: markerProtocol, Version: markerVersion, Store: r.store.ID(), Queue: r.o.Queue, State: markerOpen, Failed: r.src.FailedDir(),
 		Device: r.src.Device(v1.EntryPending), FailedDevice: r.src.Device(v1.EntryFailed),
 	}
-	if m.Entries, err = r.check(ctx, v.Entries); err != nil {
+	m.Entries, err = r.check(ctx, v.Entries)
+	if err != nil {
 		return nil, err
 	}
 	r.count(m)
@@ -93,14 +97,17 @@ func (r *migration) recoverSource(ctx context.Context, v v1.Survey) (v1.Survey, 
 	}
 	cut := interrupted(v)
 	if r.o.DryRun {
-		r.rep.LocksRemoved, r.rep.Recovered, r.unrecovered = named, cut, true
+		r.rep.LocksRemoved = named
+		r.rep.Recovered = cut
+		r.unrecovered = true
 		return recovered(v), nil
 	}
 	// Validate first, so that a refused import changes nothing.
 	if len(named)+len(cut) > 0 {
 		r.unrecovered = true
 		_, err := r.validate(ctx, recovered(v))
-		r.unrecovered, r.rep.Skipped = false, nil
+		r.unrecovered = false
+		r.rep.Skipped = nil
 		if err != nil {
 			return v, err
 		}
@@ -130,10 +137,13 @@ func (r *migration) recoverSource(ctx context.Context, v v1.Survey) (v1.Survey, 
 	}
 	r.o.at("synced")
 	v, err := r.src.Survey()
-	if err == nil && len(v.Locks) > 0 {
-		err = &LocksError{v.Locks}
+	if err != nil {
+		return v, err
 	}
-	return v, err
+	if len(v.Locks) > 0 {
+		return v, &LocksError{v.Locks}
+	}
+	return v, nil
 }
 
 // interrupted returns the IDs that have an unfinished transition.

@@ -44,7 +44,9 @@ func RemoveSource(ctx context.Context, store *v2.Store, o Options) (Removal, err
 	if m == nil {
 		return out, fmt.Errorf("%s: %w", o.From, ErrNoImport)
 	}
-	out.Store, out.Queue, out.Token = m.Store, m.Queue, m.Token
+	out.Store = m.Store
+	out.Queue = m.Queue
+	out.Token = m.Token
 	src, gone, err := openMarked(&o, m)
 	out.FailedGone = gone
 	if err != nil {
@@ -75,7 +77,8 @@ func openMarked(o *Options, m *marker) (src *v1.Source, gone string, err error) 
 	}
 	src, err = v1.OpenSource(o.From, o.v1())
 	if errors.Is(err, v1.ErrNoDirectory) && m != nil && m.Failed != "" && o.Failed == m.Failed {
-		gone, o.Failed = m.Failed, ""
+		gone = m.Failed
+		o.Failed = ""
 		src, err = v1.OpenSource(o.From, o.v1())
 	}
 	return src, gone, err

@@ -47,7 +47,8 @@ func (t *transfer) ack(c *Claim) error {
 		if err := t.q.Rename(t.processing, t.delivered); err != nil {
 			return err
 		}
-		marked, ended = true, true
+		marked = true
+		ended = true
 		c.end()
 		if err := t.sync(); err != nil {
 			return err
@@ -65,11 +66,12 @@ func (t *transfer) ack(c *Claim) error {
 	if ended {
 		return nil
 	}
-	if _, exists, err := regular(t.q, t.pending, ErrNotFile); err != nil || exists {
-		if err == nil {
-			err = &Error{File: t.pending, What: ErrPathMismatch, Why: "the ID is pending but not claimed; load it before acknowledging it"}
-		}
+	_, exists, err := regular(t.q, t.pending, ErrNotFile)
+	if err != nil {
 		return err
+	}
+	if exists {
+		return &Error{File: t.pending, What: ErrPathMismatch, Why: "the ID is pending but not claimed; load it before acknowledging it"}
 	}
 	return nil
 }
@@ -80,8 +82,11 @@ func (t *transfer) checkClaim(c *Claim) error {
 		return nil
 	}
 	same, err := t.same(c.identity())
-	if err == nil && !same {
-		err = &Error{File: t.processing, What: ErrPathMismatch, Why: "is a newer claim than the one that was loaded; nothing was changed"}
+	if err != nil {
+		return err
 	}
-	return err
+	if !same {
+		return &Error{File: t.processing, What: ErrPathMismatch, Why: "is a newer claim than the one that was loaded; nothing was changed"}
+	}
+	return nil
 }

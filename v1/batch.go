@@ -152,7 +152,8 @@ func (s *Store) loadOne(ctx context.Context, id string, began time.Time, o *Load
 	c, claimed, err := s.claimAndRead(ctx, id, began, func(t *transfer) (claimed bool, err error) {
 		claimed, err = t.claim()
 		if errors.Is(err, errUnowned) || errors.Is(err, ErrNotFile) {
-			skipped, err = err, nil
+			skipped = err
+			err = nil
 		}
 		return claimed, err
 	})

@@ -79,12 +79,14 @@ func writeTemp(dir fsguard.Dir, prefix string, text []byte) (fsguard.File, error
 	if err != nil {
 		return nil, err
 	}
-	_, err = file.WriteAt(text, 0)
-	if err == nil {
-		err = file.Sync()
+	discard := func(cause error) error {
+		return errors.Join(cause, removeIf(dir, file.Name(), file), file.Close())
 	}
-	if err != nil {
-		return nil, errors.Join(err, removeIf(dir, file.Name(), file), file.Close())
+	if _, err := file.WriteAt(text, 0); err != nil {
+		return nil, discard(err)
+	}
+	if err := file.Sync(); err != nil {
+		return nil, discard(err)
 	}
 	return file, nil
 }

@@ -136,9 +136,11 @@ type LinkError struct {
 }
 
 func (e *LinkError) Error() string {
-	what, next := "hard link", "set ClaimBy to RenameNoReplace to avoid hard links"
+	what := "hard link"
+	next := "set ClaimBy to RenameNoReplace to avoid hard links"
 	if e.Route == RenameNoReplace {
-		what, next = "rename without replacing", "this filesystem needs hard links or a v2 store"
+		what = "rename without replacing"
+		next = "this filesystem needs hard links or a v2 store"
 	}
 	why := "created a different file (this system emulates hard links)"
 	if !e.Emulated {

@@ -59,15 +59,18 @@ func (w *writer) value(depth int) {
 		if n < 0 {
 			n = len(w.in)
 		}
-		w.out, w.in = append(w.out, w.in[:n]...), w.in[n:]
+		w.out = append(w.out, w.in[:n]...)
+		w.in = w.in[n:]
 	}
 }
 
 // group copies an array or, if keys is set, an object.
 func (w *writer) group(depth int, end byte, keys bool) {
-	w.out, w.in = append(w.out, w.in[0]), w.in[1:]
+	w.out = append(w.out, w.in[0])
+	w.in = w.in[1:]
 	if w.next() == end {
-		w.out, w.in = append(w.out, end), w.in[1:]
+		w.out = append(w.out, end)
+		w.in = w.in[1:]
 		return
 	}
 	for {
@@ -76,7 +79,8 @@ func (w *writer) group(depth int, end byte, keys bool) {
 			w.next()
 			w.text()
 			w.next() // the colon
-			w.out, w.in = append(w.out, ": "...), w.in[1:]
+			w.out = append(w.out, ": "...)
+			w.in = w.in[1:]
 		}
 		w.value(depth + 1)
 		c := w.next()
@@ -102,16 +106,19 @@ func (w *writer) line(depth int) {
 
 // text copies a string, normalizing escapes as JSON.stringify does.
 func (w *writer) text() {
-	w.out, w.in = append(w.out, '"'), w.in[1:]
+	w.out = append(w.out, '"')
+	w.in = w.in[1:]
 	for w.in[0] != '"' {
 		if w.in[0] != '\\' {
 			n := bytes.IndexAny(w.in, `"\`)
-			w.out, w.in = append(w.out, w.in[:n]...), w.in[n:]
+			w.out = append(w.out, w.in[:n]...)
+			w.in = w.in[n:]
 			continue
 		}
 		w.escape()
 	}
-	w.out, w.in = append(w.out, '"'), w.in[1:]
+	w.out = append(w.out, '"')
+	w.in = w.in[1:]
 }
 
 // escape copies one escape sequence or surrogate pair.

@@ -63,7 +63,8 @@ func (m *keyedMutex) release(k key) {
 func (m *keyedMutex) drop(k key, t *keyLock) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if t.users--; t.users == 0 {
+	t.users--
+	if t.users == 0 {
 		delete(m.held, k)
 	}
 }

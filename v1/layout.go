@@ -75,8 +75,8 @@ func cutID(name, suffix string) (string, bool) {
 	return id, ok && len(id) <= maxIDBytes
 }
 
-// cutName is cutID without the length limit. The npm package has none, and an
-// import must not overlook its entries.
+// cutName returns the ID in a file name that ends with suffix. It allows an ID of
+// any length, as the npm package does, so that an import overlooks no entry.
 func cutName(name, suffix string) (string, bool) {
 	id, ok := strings.CutSuffix(name, suffix)
 	return id, ok && badID(id) == ""
@@ -143,7 +143,8 @@ func nameByte(c byte) bool {
 // case and with any extension.
 func isDevice(id string) bool {
 	base, _, _ := strings.Cut(id, ".")
-	switch base = strings.ToUpper(base); base {
+	base = strings.ToUpper(base)
+	switch base {
 	case "CON", "PRN", "AUX", "NUL":
 		return true
 	}

@@ -130,7 +130,8 @@ func (s *Store) claimAndRead(ctx context.Context, id string, began time.Time, cl
 		if err != nil || !claimed {
 			return nil, false, err
 		}
-		if c, err = s.read(id); !errors.Is(err, fsguard.ErrLinked) {
+		c, err = s.read(id)
+		if !errors.Is(err, fsguard.ErrLinked) {
 			break
 		}
 	}
@@ -149,10 +150,10 @@ func (s *Store) read(id string) (*Claim, error) {
 		return nil, err
 	}
 	info, err := file.Info()
-	if err == nil {
-		err = checkJSON(id+processingSuffix, payload)
-	}
 	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	if err := checkJSON(id+processingSuffix, payload); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return &Claim{ID: id, Payload: payload, file: file, fileID: info.Identity}, nil
@@ -172,7 +173,8 @@ func readEntry(dir fsguard.Dir, name string, limit int64) (file fsguard.File, pa
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, file.Close())
-			file, payload = nil, nil
+			file = nil
+			payload = nil
 		}
 	}()
 	opened, err := file.Info()

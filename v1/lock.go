@@ -85,7 +85,8 @@ func (s *Store) blockingLock(dir fsguard.Dir, n names) (Lock, error) {
 	}
 	held, err := s.lockAt(dir, n.lock)
 	if errors.Is(err, fs.ErrNotExist) {
-		held, err = Lock{File: n.lock}, nil // just released, or never created
+		held = Lock{File: n.lock} // just released, or never created
+		err = nil
 		if reclaimed {
 			held = s.reclaim(n.lock, info)
 		}
@@ -203,7 +204,7 @@ func readLock(dir fsguard.Dir, name string) ([]byte, fsguard.Info, error) {
 	}
 	text, err := fsguard.ReadAll(file, maxRecordBytes)
 	if errors.Is(err, fsguard.ErrTooLong) {
-		text, err = nil, nil // invalid content; the caller falls back to mtime
+		return nil, info, nil // invalid content; the caller falls back to mtime
 	}
 	return text, info, err
 }
@@ -218,7 +219,8 @@ func (l *transferLock) release() (err error) {
 	}
 	text := []byte(nil)
 	if ok && exists.Identity == l.id {
-		if text, err = fsguard.ReadAll(l.file, maxRecordBytes); err != nil && !errors.Is(err, fsguard.ErrTooLong) {
+		text, err = fsguard.ReadAll(l.file, maxRecordBytes)
+		if err != nil && !errors.Is(err, fsguard.ErrTooLong) {
 			return err
 		}
 	}

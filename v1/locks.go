@@ -45,7 +45,8 @@ func (s *Store) RemoveLock(file string) (lock HeldLock, err error) {
 	}
 	err = s.queue.within(func(q fsguard.Dir) error {
 		var exists bool
-		if lock, exists, err = s.heldLock(q, file); err != nil {
+		lock, exists, err = s.heldLock(q, file)
+		if err != nil {
 			return err
 		}
 		if !exists {

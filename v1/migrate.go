@@ -31,7 +31,8 @@ func (s *Store) migrate(ctx context.Context, c *Claim, o *LoadOptions) error {
 		// The rename happened, so update c even if the sync failed.
 		c.mu.Lock()
 		old := c.file
-		c.file, c.Payload = file, text
+		c.file = file
+		c.Payload = text
 		info, ierr := file.Info()
 		c.fileID = info.Identity
 		c.mu.Unlock()
@@ -44,10 +45,13 @@ func (s *Store) migrate(ctx context.Context, c *Claim, o *LoadOptions) error {
 func (t *transfer) replaceClaim(pin fsguard.Identity, text []byte) (fsguard.File, error) {
 	current := func() error {
 		claim, exists, err := regular(t.q, t.processing, ErrPathMismatch)
-		if err == nil && (!exists || claim.Identity != pin || claim.Links != 1) {
-			err = &Error{File: t.processing, What: ErrPathMismatch, Why: "is no longer the claim that was read; nothing was changed"}
+		if err != nil {
+			return err
 		}
-		return err
+		if !exists || claim.Identity != pin || claim.Links != 1 {
+			return &Error{File: t.processing, What: ErrPathMismatch, Why: "is no longer the claim that was read; nothing was changed"}
+		}
+		return nil
 	}
 	if err := current(); err != nil {
 		return nil, err
@@ -56,12 +60,14 @@ func (t *transfer) replaceClaim(pin fsguard.Identity, text []byte) (fsguard.File
 	if err != nil {
 		return nil, err
 	}
-	err = current()
-	if err == nil {
-		err = t.q.Rename(temp.Name(), t.processing)
+	discard := func(cause error) error {
+		return errors.Join(cause, removeIf(t.q, temp.Name(), temp), temp.Close())
 	}
-	if err != nil {
-		return nil, errors.Join(err, removeIf(t.q, temp.Name(), temp), temp.Close())
+	if err := current(); err != nil {
+		return nil, discard(err)
+	}
+	if err := t.q.Rename(temp.Name(), t.processing); err != nil {
+		return nil, discard(err)
 	}
 	return temp, t.sync()
 }

@@ -67,11 +67,11 @@ func (x *Source) Hold() error {
 			return about(d.path, err)
 		}
 		held, err := own.TryLock(fsguard.Exclusive)
-		if err == nil && !held {
-			err = &Error{File: d.path, What: ErrSourceBusy}
-		}
 		if err != nil {
 			return about(d.path, errors.Join(err, own.Close()))
+		}
+		if !held {
+			return about(d.path, errors.Join(&Error{File: d.path, What: ErrSourceBusy}, own.Close()))
 		}
 		x.held = append(x.held, own)
 	}

@@ -58,7 +58,8 @@ func (x *Source) at(e Entry, f func(dir fsguard.Dir, name string) error) error {
 func (x *Source) Read(e Entry) (payload []byte, err error) {
 	err = x.at(e, func(dir fsguard.Dir, name string) error {
 		var file fsguard.File
-		if file, payload, err = x.readSame(dir, name, e); err != nil {
+		file, payload, err = x.readSame(dir, name, e)
+		if err != nil {
 			return err
 		}
 		return file.Close()
@@ -73,14 +74,14 @@ func (x *Source) readSame(dir fsguard.Dir, name string, e Entry) (fsguard.File, 
 		return nil, nil, err
 	}
 	info, err := file.Info()
-	if err == nil {
-		var now Entry
-		if now.setInfo(info); !now.Same(e) {
-			err = &Error{File: e.File, What: ErrChanged, Why: "the file was replaced after it was listed"}
-		}
-	}
 	if err != nil {
 		return nil, nil, errors.Join(err, file.Close())
+	}
+	var now Entry
+	now.setInfo(info)
+	if !now.Same(e) {
+		changed := &Error{File: e.File, What: ErrChanged, Why: "the file was replaced after it was listed"}
+		return nil, nil, errors.Join(changed, file.Close())
 	}
 	return file, payload, nil
 }

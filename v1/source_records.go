@@ -23,7 +23,8 @@ func records(q fsguard.Dir) ([]Record, error) {
 			r.Why = "its name is not an entry name"
 		} else {
 			r.ID = id
-			if r.Why, err = recordProblem(q, root, namesOf(id)); err != nil {
+			r.Why, err = recordProblem(q, root, namesOf(id))
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -130,7 +130,8 @@ func (x *Source) survey() (Survey, error) {
 			return v, err
 		}
 	}
-	if v.Locks, err = x.s.locks(q, listed, lockIDsOf(listed, v.Records)); err != nil {
+	v.Locks, err = x.s.locks(q, listed, lockIDsOf(listed, v.Records))
+	if err != nil {
 		return v, err
 	}
 	if err := x.surveyFailed(&v); err != nil {
@@ -160,7 +161,8 @@ func (v *Survey) add(dir fsguard.Dir, name string, e Entry) error {
 	if err != nil || !exists {
 		return err
 	}
-	if e.setInfo(info); e.State == EntryPending && !e.Plain {
+	e.setInfo(info)
+	if e.State == EntryPending && !e.Plain {
 		v.Strays = append(v.Strays, name) // consumers ignore it too
 		return nil
 	}
@@ -169,8 +171,12 @@ func (v *Survey) add(dir fsguard.Dir, name string, e Entry) error {
 }
 
 func (e *Entry) setInfo(info fsguard.Info) {
-	e.Dev, e.Ino, e.Size, e.Links = info.Dev, info.Ino, info.Size, info.Links
-	e.Modified, e.Plain = time.Unix(0, info.MtimeNanos), info.Mode.IsRegular()
+	e.Dev = info.Dev
+	e.Ino = info.Ino
+	e.Size = info.Size
+	e.Links = info.Links
+	e.Modified = time.Unix(0, info.MtimeNanos)
+	e.Plain = info.Mode.IsRegular()
 }
 
 func (x *Source) surveyFailed(v *Survey) error {

@@ -60,7 +60,8 @@ func (s *Store) Status(ctx context.Context) (Status, error) {
 		return st, err
 	}
 	defer failed.Close()
-	if listed, err = failed.ReadDir(); err != nil {
+	listed, err = failed.ReadDir()
+	if err != nil {
 		return st, err
 	}
 	for _, name := range listed {

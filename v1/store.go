@@ -55,13 +55,15 @@ func open(dir string, o *Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{opts: opts}
-	if s.queue, err = openDirectory(opts.fs, dir); err != nil {
+	s.queue, err = openDirectory(opts.fs, dir)
+	if err != nil {
 		return nil, err
 	}
 	if opts.FailedDir == "" {
 		return s, nil
 	}
-	if s.fail, err = openDirectory(opts.fs, opts.FailedDir); err != nil {
+	s.fail, err = openDirectory(opts.fs, opts.FailedDir)
+	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	if s.fail.id == s.queue.id {

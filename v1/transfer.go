@@ -67,11 +67,14 @@ func (s *Store) checkNotImported(q fsguard.Dir) error {
 		return nil
 	}
 	_, exists, err := lstat(q, markerFile)
-	if err == nil && exists {
-		err = &Error{File: filepath.Join(s.queue.path, markerFile), What: ErrImported,
+	if err != nil {
+		return err
+	}
+	if exists {
+		return &Error{File: filepath.Join(s.queue.path, markerFile), What: ErrImported,
 			Why: "use the v2 store, or see docs/guides/from-v1.md to undo the import"}
 	}
-	return err
+	return nil
 }
 
 func (t *transfer) sync() error { return syncDir(t.q, t.s.queue.path) }

@@ -69,7 +69,8 @@ func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64
 		var due <-chan time.Time
 		err := db.Run(ctx, &core.Op{Apply: func(tx *core.Tx) error {
 			var next int64
-			if done, next = check(tx); next != 0 {
+			done, next = check(tx)
+			if next != 0 {
 				due = time.After(min(time.UnixMilli(next).Sub(tx.Now.Wall), maxTimer))
 			}
 			changed = db.changed // under the mutex, so no change is missed
@@ -109,7 +110,12 @@ func (t *tables) Set(key string, record any, exists bool) {
 }
 
 func (t *tables) Scan(from, to string, yield func(string, any) bool) error {
-	t.tree.Ascend(from, func(key string, record any) bool { return key < to && yield(key, record) })
+	t.tree.Ascend(from, func(key string, record any) bool {
+		if key >= to {
+			return false
+		}
+		return yield(key, record)
+	})
 	return nil
 }
 

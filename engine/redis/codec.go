@@ -83,7 +83,8 @@ func encode(b []byte, v reflect.Value) []byte {
 		}
 		return b
 	case reflect.Struct:
-		fields, all := make([]int, 0, 16), !slices.Contains(sparse, v.Type())
+		fields := make([]int, 0, 16)
+		all := !slices.Contains(sparse, v.Type())
 		for i := range v.NumField() {
 			if f := v.Field(i); all || !f.IsZero() && (f.Kind() != reflect.Map || f.Len() > 0) {
 				fields = append(fields, i)
@@ -154,7 +155,8 @@ func (d *decoder) decodeNew(t reflect.Type) reflect.Value {
 
 func (d *decoder) decode(v reflect.Value) {
 	const luaFalse, emptyTable = 0xc2, 0x90
-	if v.SetZero(); !d.expect(len(d.rest) > 0, "end") {
+	v.SetZero()
+	if !d.expect(len(d.rest) > 0, "end") {
 		return
 	}
 	if d.rest[0] == luaFalse || d.rest[0] == emptyTable {
@@ -177,7 +179,8 @@ func (d *decoder) decode(v reflect.Value) {
 	case *error:
 		*p = d.refusal()
 	case *any:
-		n, name := d.length(msgp.ReadArrayHeaderBytes), next(d, msgp.ReadStringBytes)
+		n := d.length(msgp.ReadArrayHeaderBytes)
+		name := next(d, msgp.ReadStringBytes)
 		if d.expect(n == 2 && recordTypes[name] != nil, name) {
 			v.Set(d.decodeNew(reflect.TypeOf(recordTypes[name])))
 		}
@@ -227,7 +230,8 @@ func (d *decoder) decodeKind(v reflect.Value) {
 }
 
 func (d *decoder) refusal() error {
-	n, name := d.length(msgp.ReadArrayHeaderBytes), next(d, msgp.ReadStringBytes)
+	n := d.length(msgp.ReadArrayHeaderBytes)
+	name := next(d, msgp.ReadStringBytes)
 	build := reflect.ValueOf(refusals()[name])
 	if !d.expect(build.IsValid() && build.Type().NumIn() == n-1, name) {
 		return nil

@@ -37,15 +37,22 @@ func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed
 		return false, fmt.Errorf("commit %q is not from this store: %w", u.Commit, queue.ErrInvalid)
 	}
 	reply, committed, err := s.r.conn.Resolve(ctx, s.r.newCall(script(""), ""), token)
-	if err == nil { // the answer means nothing if the store is gone
-		err = s.r.read(ctx, core.Call{Name: "open"}, false)
-	}
-	results, payloads, malformed := splitReply(reply, nil)
-	switch {
-	case err != nil || !committed:
+	if err != nil {
 		return false, err
-	case malformed != nil || int(position) >= len(results): // the script stopped before this call
-		return false, malformed
+	}
+	// The answer means nothing if the store is gone.
+	if err := s.r.read(ctx, core.Call{Name: "open"}, false); err != nil {
+		return false, err
+	}
+	if !committed {
+		return false, nil
+	}
+	results, payloads, err := splitReply(reply, nil)
+	if err != nil {
+		return false, err
+	}
+	if int(position) >= len(results) { // the script stopped before this call
+		return false, nil
 	}
 	op := &core.Op{}
 	if lost, ok := errors.AsType[*lostReply](u.Err); ok {

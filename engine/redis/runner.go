@@ -96,7 +96,8 @@ func (r *runner) newCall(script *conn.Script, random string) conn.Call {
 // required replicas have what it read.
 func (r *runner) read(ctx context.Context, c core.Call, confirm bool) error {
 	call := r.newCall(script(c.Name), "")
-	call.Args, call.Confirm = append(call.Args, encodeCall(c)), confirm
+	call.Args = append(call.Args, encodeCall(c))
+	call.Confirm = confirm
 	results, payloads, err := splitReply(r.conn.Read(ctx, call))
 	if err != nil {
 		return err
@@ -156,7 +157,8 @@ func (r *runner) serve(batch []*request) (rest []*request) {
 			req.err = &queue.UncertainError{Commit: fmt.Sprintf(commitFormat, i, r.id+"."+u.Commit), Err: &lostReply{u.Err, req.op}}
 		case err == nil && i < len(results):
 			var unreadable error
-			if req.err, unreadable = finish(req.op, results[i], payloads); unreadable != nil {
+			req.err, unreadable = finish(req.op, results[i], payloads)
+			if unreadable != nil {
 				req.err = &queue.UncertainError{Err: unreadable}
 			}
 		case err == nil, errors.Is(err, queue.ErrFull) && !call.AllowOOM && !req.needsMemory():

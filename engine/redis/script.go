@@ -97,7 +97,8 @@ var chunks = sync.OnceValue(func() (all []chunk) {
 			if inFunction {
 				inFunction = !strings.HasPrefix(line, "end")
 			} else if m := function.FindStringSubmatch(line); m != nil {
-				all, inFunction = append(all, chunk{name: m[1] + m[2]}), !strings.HasSuffix(strings.TrimSpace(line), " end")
+				all = append(all, chunk{name: m[1] + m[2]})
+				inFunction = !strings.HasSuffix(strings.TrimSpace(line), " end")
 			} else {
 				all = append(all, chunk{})
 			}
@@ -116,13 +117,15 @@ func link(entries string) string {
 	for _, c := range chunks() {
 		mentions[c.name] = append(mentions[c.name], c.words...)
 	}
-	used, todo := map[string]bool{}, []string{""}
+	used := map[string]bool{}
+	todo := []string{""}
 	for entry := range strings.FieldsSeq(entries) {
 		todo = append(todo, "calls."+entry)
 	}
 	for ; len(todo) > 0; todo = todo[1:] {
 		if name := todo[0]; !used[name] {
-			used[name], todo = true, append(todo, mentions[name]...)
+			used[name] = true
+			todo = append(todo, mentions[name]...)
 		}
 	}
 	var b strings.Builder

@@ -36,7 +36,8 @@ type scanStep struct {
 func (r *runner) scan(ctx context.Context, name string, selection any, confirm bool) (scanStep, error) {
 	var step scanStep
 	var next int64
-	queues, repeated := map[string]queue.QueueStatus{}, 0
+	queues := map[string]queue.QueueStatus{}
+	repeated := 0
 	for {
 		// Take longer steps if queues change as fast as they are read.
 		step.Position.Limit = min(max(queuesPerStep, repeated), MaxBatch)
@@ -60,7 +61,8 @@ func (r *runner) scan(ctx context.Context, name string, selection any, confirm b
 			next = step.Next
 		}
 		if !step.More {
-			step.Status.Queues, step.Next = queues, next
+			step.Status.Queues = queues
+			step.Next = next
 			return step, nil
 		}
 	}
@@ -94,7 +96,8 @@ func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned
 		return nil, err
 	}
 	if o.Receipt == nil && len(o.Queues) == 0 {
-		if o.Queues, err = s.r.overdueQueues(ctx, o.Limit); err != nil {
+		o.Queues, err = s.r.overdueQueues(ctx, o.Limit)
+		if err != nil {
 			return nil, err
 		} else if len(o.Queues) == 0 {
 			return nil, core.Maintain(ctx, s.r)
@@ -112,7 +115,8 @@ func (r *runner) overdueQueues(ctx context.Context, enough int) (names []string,
 		Last   string
 	}
 	for p, more := (page{}), true; more && len(names) < enough; more = p.Last != "" {
-		if p, err = query[page](ctx, r, "overdueQueues", p.Last, queuesPerStep); err != nil {
+		p, err = query[page](ctx, r, "overdueQueues", p.Last, queuesPerStep)
+		if err != nil {
 			return nil, err
 		}
 		names = append(names, p.Queues...)

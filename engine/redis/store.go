@@ -85,7 +85,8 @@ func OpenOrCreate(ctx context.Context, url string, o *Options) (*Store, error) {
 }
 
 func connect(ctx context.Context, url string, o *Options, identify func(*runner, context.Context) (string, error)) (*Store, error) {
-	switch o = cmp.Or(o, &Options{}); {
+	o = cmp.Or(o, &Options{})
+	switch {
 	case o.MaxPayloadBytes < 0 || o.MaxPayloadBytes > MaxCallBytes:
 		return nil, fmt.Errorf("MaxPayloadBytes is %d, must be from 0 to %d: %w", o.MaxPayloadBytes, MaxCallBytes, queue.ErrInvalid)
 	case o.MaxPayloadDepth < 0:
@@ -105,7 +106,8 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 	maxBytes := cmp.Or(o.MaxPayloadBytes, rules.DefaultMaxPayloadBytes)
 	probe := &runner{conn: c.NewProbe(), keys: r.keys, clock: r.clock}
 	s := &Store{core.NewClient(r, maxBytes, cmp.Or(o.MaxPayloadDepth, rules.DefaultMaxPayloadDepth)), r, probe}
-	if r.id, err = identify(r, ctx); err != nil {
+	r.id, err = identify(r, ctx)
+	if err != nil {
 		s.Close()
 		return nil, fmt.Errorf("%s: %w", config, err)
 	}
@@ -148,7 +150,8 @@ func (s *Store) Close() error {
 func (s *Store) Verify(ctx context.Context) (err error) {
 	for _, check := range []string{"checkRecords", "checkIndex"} {
 		for cursor, more := "", true; more; more = cursor != "" {
-			if cursor, err = query[string](ctx, s.r, check, cursor); err != nil {
+			cursor, err = query[string](ctx, s.r, check, cursor)
+			if err != nil {
 				return err
 			}
 		}

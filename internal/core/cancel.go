@@ -29,7 +29,9 @@ func (q *queueTx) cancel(id, generation string) (found, running bool) {
 	for _, selected := range q.slot(id).selected(generation) {
 		s := q.slot(id) // ending the other generation has changed it
 		for _, m := range s.selected(selected.Generation) {
-			if found, running = true, m.leased(); !running {
+			found = true
+			running = m.leased()
+			if !running {
 				q.finish(id, s, m, &q.Counters.Cancelled, cancelled(byCancel))
 			} else if !m.meta().Cancelled {
 				q.writeSlot(id, s, s.replace(m, m.edited(func(x *Meta) { x.Cancelled = true })))
@@ -155,7 +157,8 @@ func (tx *Tx) interrupted(receipts []queue.Receipt) (out []queue.Receipt) {
 func (tx *Tx) runNow(ref queue.Ref) error {
 	q := tx.writable(ref.Queue)
 	old := q.slot(ref.ID)
-	s, selected := old, old.selected(ref.Generation)
+	s := old
+	selected := old.selected(ref.Generation)
 	if selected == nil {
 		return notFound(ref.Queue, ref.ID)
 	}

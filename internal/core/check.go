@@ -32,7 +32,10 @@ func (tx *Tx) Check() error {
 
 	// Add the hash of each expected index entry and subtract that of each
 	// stored one. This needs one pass and no memory per message.
-	seed, balance, counts, fence := maphash.MakeSeed(), map[string]uint64{}, map[string]*Counts{}, tx.Fence()
+	seed := maphash.MakeSeed()
+	balance := map[string]uint64{}
+	counts := map[string]*Counts{}
+	fence := tx.Fence()
 	hash := func(key, id string) uint64 { return maphash.Comparable(seed, indexEntry{key, id}) }
 	countsOf := func(name string) *Counts {
 		if counts[name] == nil {
@@ -54,7 +57,7 @@ func (tx *Tx) Check() error {
 			for _, key := range indexKeys(nil, name, r) {
 				balance[name] += hash(key, rest)
 			}
-			if m := r.front(); m.Key == "" && m.State == queue.Blocked && !m.waiting() || r.Pending != nil && r.Pending != m && r.Pending.State != queue.Blocked {
+			if !r.statesAgree() {
 				return inconsistent("%s/%s has the wrong state", name, rest)
 			}
 		case Failed:
@@ -109,13 +112,27 @@ func (tx *Tx) Check() error {
 		}
 	}
 	for name, q := range tx.queues {
-		n, c := *countsOf(name), q.Counters
+		n := *countsOf(name)
+		c := q.Counters
 		if q.Counts != n || uint64(n.Failed) != c.Failed-c.Reprocessed-c.Purged ||
 			uint64(n.pending()+n.Processing) != c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared-c.Cancelled {
 			return inconsistent("queue %s holds %+v, but its counts are %+v and its counters %+v", name, n, q.Counts, c)
 		}
 	}
 	return nil
+}
+
+// statesAgree reports whether each blocked message of s has a reason to be
+// blocked, and a generation behind another is blocked.
+func (s Slot) statesAgree() bool {
+	front := s.front()
+	if front.State == queue.Blocked && front.Key == "" && !front.waiting() {
+		return false
+	}
+	if s.Pending != nil && s.Pending != front {
+		return s.Pending.State == queue.Blocked
+	}
+	return true
 }
 
 // needsParent reports whether name is that of a child note that neither a sweep

@@ -20,22 +20,26 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 	q := tx.writable(name)
 	q.awaitTick()
 	allowed, _ := q.allowance()
-	if o.Max = min(o.Max, allowed); q.Paused || o.Max == 0 {
+	o.Max = min(o.Max, allowed)
+	if q.Paused || o.Max == 0 {
 		return out, false
 	}
-	mark, before := tx.writes, q.Queue
+	mark := tx.writes
+	before := q.Queue
 
 	// While the queue is behind, a message that came due after another must
 	// wait until that one is promoted. Otherwise it could overtake its own key.
 	var horizon *Message
-	if more = q.catchUp(o.Max); more {
+	more = q.catchUp(o.Max)
+	if more {
 		horizon = q.nextDue()
 	}
 	var size int64
 	batch := o.Max // candidates to read at once
 	for candidates := []indexEntry(nil); len(out.Deliveries) < o.Max; {
 		if len(candidates) == 0 {
-			if candidates = q.candidates(o.Fair, min(batch, o.Max-len(out.Deliveries))); len(candidates) == 0 {
+			candidates = q.candidates(o.Fair, min(batch, o.Max-len(out.Deliveries)))
+			if len(candidates) == 0 {
 				break
 			}
 			batch = min(2*batch, o.Max)
@@ -56,7 +60,8 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 				break
 			}
 			if promoted {
-				candidates, batch = nil, 1
+				candidates = nil
+				batch = 1
 				continue
 			}
 		}
@@ -67,13 +72,16 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 			if tx.damaged >= MaxDamaged && len(out.Deliveries)+len(out.Damaged) >= o.Max {
 				return out, true
 			}
-			candidates, batch = nil, 1 // failing it may have unblocked an older message
+			// Failing it may have unblocked an older message.
+			candidates = nil
+			batch = 1
 			continue
 		}
 		if o.Fair && !prioritized {
 			q.Turn = m.Key
 		}
-		candidates, size = candidates[1:], size+m.Payload.Size
+		candidates = candidates[1:]
+		size += m.Payload.Size
 	}
 	switch {
 	case len(out.Deliveries)+len(out.Damaged) > 0:
@@ -144,7 +152,8 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 // deliver leases the front message of s and adds it to out. If the payload is
 // damaged, it fails the message instead and returns false.
 func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Claimed) bool {
-	tx, m := q.tx, *s.front()
+	tx := q.tx
+	m := *s.front()
 	payload, damage := tx.payloadOf(q.name, id, m.Payload)
 	if damage != "" {
 		m.LastError = rules.CutError("damaged payload: " + damage)
@@ -159,7 +168,10 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	}
 	failures := m.failures()
 	m.Attempts = increment(m.Attempts, "the attempt number")
-	m.NotBefore, m.DelayedAt, m.Returned, m.Lease = 0, 0, "", tx.newLease(o)
+	m.NotBefore = 0
+	m.DelayedAt = 0
+	m.Returned = ""
+	m.Lease = tx.newLease(o)
 	q.Counters.Claimed++
 	q.countClaim()
 	q.putSlot(id, s, Slot{s.replace(s.front(), nil).Pending, &m})

@@ -60,9 +60,11 @@ func (q *queueTx) needsCorrection() bool {
 
 // setDelay makes m due after delay. m must be a copy.
 func (tx *Tx) setDelay(m *Message, delay time.Duration) {
-	m.NotBefore, m.DelayedAt = 0, 0
+	m.NotBefore = 0
+	m.DelayedAt = 0
 	if delay > 0 {
-		m.NotBefore, m.DelayedAt = tx.Now.after(delay), tx.Now.Millis()
+		m.NotBefore = tx.Now.after(delay)
+		m.DelayedAt = tx.Now.Millis()
 	}
 }
 
@@ -100,7 +102,8 @@ func (m Maintenance) correct(ctx context.Context, r Runner) (_ Maintenance, err 
 		if err != nil {
 			return m, err
 		}
-		if m, err = readMaintenance(ctx, r); err != nil {
+		m, err = readMaintenance(ctx, r)
+		if err != nil {
 			return m, err
 		}
 	}

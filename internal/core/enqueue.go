@@ -51,7 +51,9 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 		s = q.slot(in.ID)
 	}
 	m := q.newMessage(in.Payload)
-	m.Key, m.NotBefore, m.Meta = in.Key, tx.Now.after(in.Delay), newMeta(in, flow)
+	m.Key = in.Key
+	m.NotBefore = tx.Now.after(in.Delay)
+	m.Meta = newMeta(in, flow)
 	if !in.NotBefore.IsZero() {
 		m.NotBefore = roundUp(in.NotBefore)
 	}

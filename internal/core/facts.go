@@ -106,7 +106,8 @@ func (q *queueTx) addLeaseFacts(out *QueueFacts) {
 	// Ordinary leases must not fill the sample of those that are far ahead.
 	for _, margin := range []int64{maxStepBack, clockTolerance} {
 		if id, m := q.leaseRenewedAfter(byWall, now.Millis()+margin); m != nil {
-			out.LeaseAhead, out.LeasedAt = id, m.Lease.RenewedAt
+			out.LeaseAhead = id
+			out.LeasedAt = m.Lease.RenewedAt
 			return
 		}
 	}
@@ -120,7 +121,9 @@ func (q *queueTx) leaseRenewedAfter(groups []leaseGroup, at int64) (id string, f
 		for _, e := range q.tx.entries(g.prefix+number(at), g.prefix+never, sampleSize) {
 			if _, m := q.resolve(e); m.Lease.RenewedAt > at {
 				if order := e.key[len(g.prefix):]; found == nil || order < first {
-					id, found, first = e.id, m, order
+					id = e.id
+					found = m
+					first = order
 				}
 				break
 			}

@@ -39,7 +39,8 @@ func (q *queueTx) checkFailedName(name string) error {
 func (q *queueTx) giveUp(id string, s Slot, m Message) string {
 	name := id
 	for n := 1; q.checkFailedName(name) != nil; n++ {
-		if name = id + "~" + m.Generation; n > 1 {
+		name = id + "~" + m.Generation
+		if n > 1 {
 			name += "-" + strconv.Itoa(n)
 		}
 	}
@@ -50,9 +51,12 @@ func (q *queueTx) giveUp(id string, s Slot, m Message) string {
 // addFailed stores m as failed and returns its outcome.
 func (q *queueTx) addFailed(name, id string, m Message, at int64) OutcomeNote {
 	if m.Attempts > 0 || m.DelayedAt != 0 { // only the producer's due time outlasts a failure
-		m.NotBefore, m.DelayedAt = 0, 0
+		m.NotBefore = 0
+		m.DelayedAt = 0
 	}
-	m.State, m.Lease, m.Returned = queue.Failed, nil, ""
+	m.State = queue.Failed
+	m.Lease = nil
+	m.Returned = ""
 	q.putFailed(q.Namespace, name, Failed{q.name, id, at, &m})
 	return OutcomeNote{ID: id, Generation: m.Generation, State: queue.Failed, EndedAt: at, Error: m.LastError, Namespace: q.Namespace, FailedName: name}
 }
@@ -123,7 +127,9 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 	if m.meta().LostChild { // the caller has decided to go without it
 		m = *m.edited(func(x *Meta) { x.LostChild = false })
 	}
-	m.Returned, m.Uncounted, m.Expiries = reprocessed, m.Attempts, 0
+	m.Returned = reprocessed
+	m.Uncounted = m.Attempts
+	m.Expiries = 0
 	tx.trackUnhandled(&m)
 	q.removeFailed(o.Namespace, name, f, &q.Counters.Reprocessed)
 	q.replaceFailure(f, OutcomeNote{})
@@ -149,7 +155,8 @@ func (q *queueTx) purge(namespace, name string, f Failed) {
 // endFailed removes a failed message for good. n says how it ended.
 func (q *queueTx) endFailed(namespace, name string, f Failed, n OutcomeNote) {
 	m := f.Message
-	n.ID, n.Generation = f.ID, m.Generation
+	n.ID = f.ID
+	n.Generation = m.Generation
 	q.removeFailed(namespace, name, f, &q.Counters.Purged)
 	q.replaceFailure(f, q.retained(m, n))
 	q.releaseUnique(f.ID, m)

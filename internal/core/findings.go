@@ -95,7 +95,8 @@ func (j judge) waiting(q QueueFacts) {
 	s := q.Status
 	f := queue.Finding{Severity: queue.Warning, Queue: q.Name}
 	if s.Importing {
-		f.Code, f.Detail = diag.FindingImporting, "an import is open, so the queue refuses all other changes"
+		f.Code = diag.FindingImporting
+		f.Detail = "an import is open, so the queue refuses all other changes"
 		f.Remedy = "wait for holdfast import-v1; if it was interrupted, run it again"
 		j.Add(f)
 		return
@@ -112,18 +113,22 @@ func (j judge) waiting(q QueueFacts) {
 	}
 	switch limit := uint64(s.Settings.Concurrency); {
 	case s.Paused:
-		f.Code, f.Detail = diag.FindingPaused, waited+"; the queue is paused"
+		f.Code = diag.FindingPaused
+		f.Detail = waited + "; the queue is paused"
 		f.Remedy = "resume it: holdfast resume " + q.Name
 	case limit > 0 && s.Processing >= limit:
-		f.Code, f.Detail = diag.FindingLimited, fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)
+		f.Code = diag.FindingLimited
+		f.Detail = fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)
 		f.Remedy = "raise the limit, or check what is taking so long: holdfast ls " + q.Name + " --state processing"
 	case q.RateLimited:
 		return // the limit is working, and the wait has a known end
 	case s.Processing > s.Overdue:
-		f.Code, f.Detail = diag.FindingUnclaimed, waited+"; the workers are busy or stuck"
+		f.Code = diag.FindingUnclaimed
+		f.Detail = waited + "; the workers are busy or stuck"
 		f.Remedy = "add workers, or check what is taking so long: holdfast ls " + q.Name + " --state processing"
 	default:
-		f.Code, f.Detail = diag.FindingUnclaimed, waited
+		f.Code = diag.FindingUnclaimed
+		f.Detail = waited
 		f.Remedy = "start a worker: holdfast work " + q.Name + " -- COMMAND"
 	}
 	j.Add(f)

@@ -45,14 +45,16 @@ func (n OutcomeNote) asChild(queueName string) ChildNote {
 func (tx *Tx) enqueueFlow(f queue.Flow, parent queue.Ref, position int, out []queue.Enqueued) ([]queue.Enqueued, error) {
 	x := Meta{Children: len(f.Children), LiveChildren: len(f.Children), Parent: parent, Position: position, Optional: f.Optional}
 	e, err := tx.enqueue(f.Queue, f.Message, x)
-	if out = append(out, e); err != nil || e.Kept {
+	out = append(out, e)
+	if err != nil || e.Kept {
 		return out, err
 	}
 	if parent.ID != "" {
 		tx.queue(parent.Queue).putNote(childName(parent.Generation, position), ChildNote{Queue: e.Queue, ID: e.ID, Generation: e.Generation})
 	}
 	for i, child := range f.Children {
-		if out, err = tx.enqueueFlow(child, e.Ref(), i, out); err != nil {
+		out, err = tx.enqueueFlow(child, e.Ref(), i, out)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -116,11 +118,13 @@ func (q *queueTx) updateParent(child *Message, n OutcomeNote, edit func(*Meta)) 
 		return nil, failure
 	}
 	pq := q.tx.queue(ref.Queue)
-	if parent, failure = pq.find(ref.ID, ref.Generation); parent == nil {
+	parent, failure = pq.find(ref.ID, ref.Generation)
+	if parent == nil {
 		return nil, failure
 	}
 	pq.putNote(childName(ref.Generation, child.Meta.Position), n.asChild(q.name))
-	if parent = parent.edited(edit); failure.FailedName != "" {
+	parent = parent.edited(edit)
+	if failure.FailedName != "" {
 		old := q.tx.failedOf(failure)
 		q.tx.write(failedKey(failure.Namespace, failure.FailedName), old, Failed{old.Queue, old.ID, old.FailedAt, parent})
 	} else {
@@ -145,7 +149,8 @@ func (q *queueTx) childEnded(m *Message, n OutcomeNote) {
 	if !fatal || parent == nil || parent.State == queue.Failed || parent.Attempts > 0 {
 		return
 	}
-	failed, ref := *parent, m.Meta.Parent
+	failed := *parent
+	ref := m.Meta.Parent
 	failed.LastError = fmt.Sprintf("child %s/%s was %s", q.name, n.ID, n.Error)
 	if n.State == queue.Failed {
 		failed.LastError = fmt.Sprintf("child %s/%s failed: %s", q.name, n.ID, n.Error)
@@ -173,7 +178,8 @@ func (q *queueTx) childReprocessed(id string, m *Message) {
 func (q *queueTx) childPurged(m *Message, n OutcomeNote) {
 	q.updateParent(m, n, func(x *Meta) {
 		if !m.Meta.Optional {
-			x.FailedChildren, x.LostChild = x.FailedChildren-1, true
+			x.FailedChildren--
+			x.LostChild = true
 		}
 	})
 }
@@ -191,7 +197,8 @@ func (tx *Tx) children(ref queue.Ref, from int) (page childrenPage, err error) {
 	if parent == nil {
 		return page, notFound(ref.Queue, ref.ID)
 	}
-	page.Generation, page.Total = parent.Generation, parent.meta().Children
+	page.Generation = parent.Generation
+	page.Total = parent.meta().Children
 	caughtUp := map[string]bool{}
 	for i := from; i < min(page.Total, from+removeStep); i++ {
 		n := q.child(parent.Generation, i)

@@ -82,10 +82,12 @@ func (tx *Tx) Import(token string, messages []Imported) (added int, err error) {
 
 func (q *queueTx) importOne(in Imported) error {
 	s := q.slot(in.ID)
-	existing, side := s.Pending, "pending"
+	existing := s.Pending
+	side := "pending"
 	switch in.State {
 	case queue.Processing:
-		existing, side = s.Claimed, "claimed"
+		existing = s.Claimed
+		side = "claimed"
 	case queue.Failed:
 		f, taken := get[Failed](q.tx, failedKey(q.Namespace, in.ID))
 		if taken && (f.Queue != q.name || f.Message.Seq < q.Import.FirstSeq) {
@@ -107,12 +109,15 @@ func (q *queueTx) importOne(in Imported) error {
 	}
 	switch in.State {
 	case queue.Processing:
-		m.Attempts, m.Uncounted, m.Returned = 1, 1, released
+		m.Attempts = 1
+		m.Uncounted = 1
+		m.Returned = released
 		q.Counters.Claimed++
 		q.Counters.Released++
 		q.putSlot(in.ID, s, Slot{s.Pending, m})
 	case queue.Failed:
-		m.Attempts, m.LastError = 1, "imported from a v1 failed directory"
+		m.Attempts = 1
+		m.LastError = "imported from a v1 failed directory"
 		q.Counters.Claimed++
 		q.Counters.Failed++
 		q.recordOutcome(m, q.addFailed(in.ID, in.ID, *m, m.EnqueuedAt))

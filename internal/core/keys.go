@@ -101,14 +101,18 @@ const never = "z"
 // indexKeys appends the index keys of a slot's messages.
 func indexKeys(keys []string, name string, s Slot) []string {
 	for m := range s.messages {
-		seq, byState, rank := number(m.Seq), stateIndexes[m.State][0], rankQueued
+		seq := number(m.Seq)
+		byState := stateIndexes[m.State][0]
+		rank := rankQueued
 		switch {
 		case m.State == queue.Processing:
-			keys, rank = append(keys, prefix(leaseIndex, name)+m.Lease.sortKey()+" "+seq), rankLeased
+			keys = append(keys, prefix(leaseIndex, name)+m.Lease.sortKey()+" "+seq)
+			rank = rankLeased
 		case m.State == queue.Scheduled:
 			keys = append(keys, prefix(dueIndex, name)+number(m.NotBefore)+" "+seq)
 		case m.State == queue.Ready && m.Key != "":
-			keys, byState = append(keys, prefix(turnIndex, name)+m.Key), headIndex
+			keys = append(keys, prefix(turnIndex, name)+m.Key)
+			byState = headIndex
 		}
 		neverDue := m.State == queue.Scheduled && (m == s.Pending || m.Attempts == 0)
 		if neverDue || m == s.Pending && s.Claimed != nil || m.waiting() {

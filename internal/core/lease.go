@@ -42,7 +42,10 @@ func (tx *Tx) Fence() uint64 {
 
 // renewed returns a copy of l that ends after length.
 func (l Lease) renewed(now Instant, length time.Duration) *Lease {
-	l.Deadline, l.BootID, l.BootDeadline, l.RenewedAt = now.after(length), "", 0, 0
+	l.Deadline = now.after(length)
+	l.BootID = ""
+	l.BootDeadline = 0
+	l.RenewedAt = 0
 	if l.Deadline != 0 || l.Holder != "" {
 		l.BootID = now.BootID
 	}

@@ -27,7 +27,8 @@ func (q *Queue) setSettings(s Settings, only []queue.Setting) {
 		case queue.ConcurrencySetting:
 			q.Settings.Concurrency = s.Concurrency
 		case queue.RateSetting:
-			q.Settings.Rate, q.Settings.Per = s.Rate, s.Per
+			q.Settings.Rate = s.Rate
+			q.Settings.Per = s.Per
 		}
 	}
 	q.Extended = q.Extended || q.Settings != Settings{}
@@ -52,11 +53,14 @@ const windowSlices = 16
 // window returns a copy of the entries that still count. It drops those far in
 // the future, so that setting the clock back does not stop the queue.
 func (q *queueTx) window() (window []Claims) {
-	if now, per := q.tx.Now.Millis(), q.Settings.Per; q.Window != nil {
-		for _, c := range *q.Window {
-			if now-per < c.At && c.At <= now+min(per, maxStepBack) {
-				window = append(window, c)
-			}
+	if q.Window == nil {
+		return nil
+	}
+	now := q.tx.Now.Millis()
+	per := q.Settings.Per
+	for _, c := range *q.Window {
+		if now-per < c.At && c.At <= now+min(per, maxStepBack) {
+			window = append(window, c)
 		}
 	}
 	return window
@@ -67,7 +71,9 @@ func (q *queueTx) countClaim() {
 	if q.Settings.Rate == 0 {
 		return
 	}
-	window, now, slice := q.window(), q.tx.Now.Millis(), q.Settings.Per/windowSlices+1
+	window := q.window()
+	now := q.tx.Now.Millis()
+	slice := q.Settings.Per/windowSlices + 1
 	if last := len(window) - 1; last >= 0 && window[last].At/slice >= now/slice {
 		window[last] = Claims{max(now, window[last].At), window[last].Count + 1}
 	} else {
@@ -87,7 +93,8 @@ func (q *queueTx) freeSlots() int64 {
 // allowance returns how many messages a claim may take now. If only the rate
 // limit makes that none, next is when it may change.
 func (q *queueTx) allowance() (n int, next int64) {
-	free, left := q.freeSlots(), q.Settings.Rate
+	free := q.freeSlots()
+	left := q.Settings.Rate
 	if free == 0 || left == 0 {
 		return int(free), 0
 	}

@@ -27,26 +27,38 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 		PayloadBytes: m.Payload.Size, Location: m.Payload.Object, Returned: m.Returned,
 	}
 	x := m.meta()
-	e.Kind, e.Headers, e.Priority = x.Kind, maps.Clone(x.Headers), x.Priority
-	e.Parent, e.Children, e.LiveChildren, e.LostChild = x.Parent, x.Children, x.LiveChildren, x.LostChild
-	e.Progress, e.Cancelling = m.progress(), x.Cancelled
+	e.Kind = x.Kind
+	e.Headers = maps.Clone(x.Headers)
+	e.Priority = x.Priority
+	e.Parent = x.Parent
+	e.Children = x.Children
+	e.LiveChildren = x.LiveChildren
+	e.LostChild = x.LostChild
+	e.Progress = m.progress()
+	e.Cancelling = x.Cancelled
 	if m.leased() {
-		e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence
-		e.Deadline, e.Overdue = optionalTime(m.Lease.Deadline), m.Lease.Expired(tx.Now)
+		e.Receipt = tx.receipt(name, id, m)
+		e.Label = m.Lease.Label
+		e.Fence = m.Lease.Fence
+		e.Deadline = optionalTime(m.Lease.Deadline)
+		e.Overdue = m.Lease.Expired(tx.Now)
 	}
 	return e
 }
 
 func (tx *Tx) failedEntry(namespace, name string, f Failed) queue.Entry {
 	e := tx.entry(f.Queue, f.ID, f.Message)
-	e.Namespace, e.FailedName, e.FailedAt = namespace, name, time.UnixMilli(f.FailedAt)
+	e.Namespace = namespace
+	e.FailedName = name
+	e.FailedAt = time.UnixMilli(f.FailedAt)
 	return e
 }
 
 // withPayload adds m's payload to e, or reports damage in LastError.
 func (tx *Tx) withPayload(e queue.Entry, m *Message) queue.Entry {
 	var damage string
-	if e.Payload, damage = tx.payloadOf(e.Queue, e.ID, m.Payload); damage != "" {
+	e.Payload, damage = tx.payloadOf(e.Queue, e.ID, m.Payload)
+	if damage != "" {
 		e.LastError = "damaged payload: " + damage
 	}
 	return e
@@ -136,7 +148,8 @@ func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.P
 	if !filter.AllNamespaces {
 		p += filter.Namespace + " "
 	}
-	last, skipped := "", 0
+	last := ""
+	skipped := 0
 	for key, record := range tx.scan(after(p+o.After), end(p)) {
 		f, ok := record.(Failed)
 		if !ok {
@@ -147,7 +160,8 @@ func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.P
 			page.Next = last
 			break
 		}
-		if last = strings.Clone(key[len(p):]); match {
+		last = strings.Clone(key[len(p):])
+		if match {
 			namespace, name, _ := strings.Cut(p[len(table):]+last, " ")
 			page.Entries = append(page.Entries, tx.failedEntry(namespace, name, f))
 		} else {
@@ -159,11 +173,11 @@ func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.P
 
 func (tx *Tx) showFailed(namespace, name string) (queue.Entry, error) {
 	f, err := tx.failed(namespace, name)
-	if err == nil && tx.queue(f.Queue).hides(queue.Failed) {
-		err = notFailed(name)
-	}
 	if err != nil {
 		return queue.Entry{}, err
+	}
+	if tx.queue(f.Queue).hides(queue.Failed) {
+		return queue.Entry{}, notFailed(name)
 	}
 	return tx.withPayload(tx.failedEntry(namespace, name, f), f.Message), nil
 }

@@ -52,11 +52,16 @@ func (m *Message) edited(edit func(*Meta)) *Message {
 // newMeta adds the options of a prepared message to x, which holds its place in
 // a flow. It returns nil if there is nothing to store.
 func newMeta(in queue.Message, x Meta) *Meta {
-	if in.Kind == "" && len(in.Headers) == 0 && in.Priority == 0 && in.Retention == 0 && in.Unique == "" && x.Children == 0 && x.Parent.ID == "" {
+	plain := in.Kind == "" && len(in.Headers) == 0 && in.Priority == 0 && in.Retention == 0 && in.Unique == ""
+	inFlow := x.Children != 0 || x.Parent.ID != ""
+	if plain && !inFlow {
 		return nil
 	}
-	x.Kind, x.Priority, x.Retention = in.Kind, in.Priority, millis(in.Retention)
-	x.Unique, x.UniqueFor = in.Unique, millis(in.UniqueFor)
+	x.Kind = in.Kind
+	x.Priority = in.Priority
+	x.Retention = millis(in.Retention)
+	x.Unique = in.Unique
+	x.UniqueFor = millis(in.UniqueFor)
 	if len(in.Headers) > 0 {
 		x.Headers = maps.Clone(in.Headers)
 	}
@@ -67,7 +72,19 @@ func newMeta(in queue.Message, x Meta) *Meta {
 func (x *Meta) isRoot() bool { return x.Children > 0 && x.Parent.ID == "" }
 
 func (x *Meta) valid() bool {
-	return x == nil || min(x.Priority, x.Position, x.LiveChildren, x.FailedChildren) >= 0 && min(x.Retention, x.UniqueFor) >= 0 &&
-		x.Priority <= rules.MaxPriority && x.LiveChildren+x.FailedChildren <= x.Children && x.Children < rules.MaxFlowMessages &&
-		(x.Parent == queue.Ref{} || validate.Ref(x.Parent) == nil && x.Parent.Generation != "")
+	switch {
+	case x == nil:
+		return true
+	case x.Priority < 0 || x.Priority > rules.MaxPriority:
+		return false
+	case x.Retention < 0 || x.UniqueFor < 0:
+		return false
+	case x.Position < 0 || x.LiveChildren < 0 || x.FailedChildren < 0:
+		return false
+	case x.LiveChildren+x.FailedChildren > x.Children || x.Children >= rules.MaxFlowMessages:
+		return false
+	case x.Parent == queue.Ref{}:
+		return true
+	}
+	return validate.Ref(x.Parent) == nil && x.Parent.Generation != ""
 }

@@ -24,7 +24,9 @@ func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64, n Outco
 	if !q.Extended && n.State != queue.Failed {
 		return
 	}
-	n.ID, n.Generation, n.EndedAt = id, m.Generation, q.tx.Now.Millis()
+	n.ID = id
+	n.Generation = m.Generation
+	n.EndedAt = q.tx.Now.Millis()
 	q.recordOutcome(m, n)
 	switch {
 	case n.State == queue.Completed:
@@ -68,7 +70,8 @@ func (q *queueTx) retained(m *Message, n OutcomeNote) OutcomeNote {
 	if m.meta().Awaited {
 		retention = max(retention, rules.WaitRetention.Milliseconds())
 	}
-	if n.Expires = n.EndedAt + retention; retention == 0 || n.Expires <= q.tx.Now.Millis() || q.Removal == deleteQueue {
+	n.Expires = n.EndedAt + retention
+	if retention == 0 || n.Expires <= q.tx.Now.Millis() || q.Removal == deleteQueue {
 		return OutcomeNote{}
 	}
 	return n
@@ -116,7 +119,8 @@ func (tx *Tx) outcome(ref queue.Ref) queue.Outcome {
 	}
 	for _, m := range q.slot(ref.ID).selected(ref.Generation) { // a removal hides it
 		n := cancelled(byClear)
-		n.Generation, n.EndedAt = m.Generation, tx.Now.Millis()
+		n.Generation = m.Generation
+		n.EndedAt = tx.Now.Millis()
 		return q.retained(m, n).outcome(ref)
 	}
 	_, n := q.outcomeNote(ref.ID, ref.Generation)
@@ -151,7 +155,8 @@ func optionalBytes(s string) []byte {
 // await returns an outcome. If the message is live, it makes sure that a caller
 // who waits for it will see how it ends.
 func (tx *Tx) await(ref queue.Ref) queue.Outcome {
-	q, out := tx.queue(ref.Queue), tx.outcome(ref)
+	q := tx.queue(ref.Queue)
+	out := tx.outcome(ref)
 	if out.State.Live() {
 		s := q.slot(ref.ID)
 		if m := s.selected(out.Ref.Generation)[0]; !m.meta().Awaited && m.meta().Retention < rules.WaitRetention.Milliseconds() {

@@ -74,9 +74,12 @@ func (tx *Tx) setPeriodic(queueName, name string, p Periodic) (next int64, err e
 		return 0, tooManyPeriodic(queueName)
 	}
 	if old.Timing == p.Timing && !tx.tooFarAhead(old.PlannedAt) {
-		p.Next, p.PlannedAt = old.Next, old.PlannedAt
+		p.Next = old.Next
+		p.PlannedAt = old.PlannedAt
 	}
-	p.LastID, p.LastGeneration, p.Skipped = old.LastID, old.LastGeneration, old.Skipped
+	p.LastID = old.LastID
+	p.LastGeneration = old.LastGeneration
+	p.Skipped = old.Skipped
 	if !reflect.DeepEqual(old, p) {
 		q.putPeriodic(name, p)
 	}
@@ -191,7 +194,8 @@ func (q *queueTx) tick(t Tick) {
 	if p.Next != t.Due || p.Timing != t.Timing {
 		return
 	}
-	p.Next, p.PlannedAt = t.Next, t.PlannedAt
+	p.Next = t.Next
+	p.PlannedAt = t.PlannedAt
 	switch {
 	case t.ID == "":
 	case q.importing():
@@ -200,13 +204,15 @@ func (q *queueTx) tick(t Tick) {
 		p.Skipped++
 	default:
 		m := p.message()
-		m.ID, m.IfExists = cmp.Or(m.ID, t.ID), queue.Keep
+		m.ID = cmp.Or(m.ID, t.ID)
+		m.IfExists = queue.Keep
 		e, err := q.tx.enqueue(q.name, m, Meta{})
 		abortIf(err)
 		if e.Kept {
 			p.Skipped++
 		}
-		p.LastID, p.LastGeneration = e.ID, e.Generation
+		p.LastID = e.ID
+		p.LastGeneration = e.Generation
 	}
 	q.putPeriodic(t.Name, p)
 }

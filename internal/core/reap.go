@@ -35,7 +35,8 @@ func (tx *Tx) reap(o queue.ReapOptions) (out []queue.Returned, err error) {
 		for _, e := range ended {
 			s, m := q.resolve(e)
 			cause, err := tx.leaseEnded(m.Lease)
-			if skipped = cmp.Or(skipped, err); cause != "" {
+			skipped = cmp.Or(skipped, err)
+			if cause != "" {
 				out = append(out, q.expire(e.id, s, cause, o.MaxExpiries))
 			}
 		}
@@ -59,7 +60,8 @@ func (q *queueTx) endedLeases(limit int) (ended []indexEntry, skipped error) {
 	for g := range q.tx.leaseGroups(prefix(leaseIndex, q.name)) {
 		to := q.expiredEnd(g)
 		dead, err := q.tx.holderDead(g.holder)
-		if skipped = cmp.Or(skipped, err); dead {
+		skipped = cmp.Or(skipped, err)
+		if dead {
 			to = end(g.prefix)
 		}
 		ended = append(ended, q.tx.entries(g.prefix, to, max(limit, reapWindow))...)
@@ -83,15 +85,18 @@ func (tx *Tx) reapOne(r queue.Receipt, maxExpiries uint64) (queue.Returned, erro
 // expire returns a leased message to the queue, or fails it after maxExpiries,
 // so that a message that kills its workers does not circulate forever.
 func (q *queueTx) expire(id string, s Slot, cause string, maxExpiries uint64) queue.Returned {
-	m, lease := *s.Claimed, *s.Claimed.Lease
+	m := *s.Claimed
+	lease := *s.Claimed.Lease
 	if cause == diag.ByWorkerDeath {
 		lease.Holder = "" // only another process can extend it now
 	}
-	m.Returned, m.Lease = reaped, &lease
+	m.Returned = reaped
+	m.Lease = &lease
 	m.Expiries++
 	q.Counters.Reaped++
 	out := queue.Returned{Queue: q.name, ID: id, Attempt: m.Attempts, Cause: cause, Expiries: m.Expiries}
-	if out.Cancelled = q.finishIfCancelled(id, s); out.Cancelled {
+	out.Cancelled = q.finishIfCancelled(id, s)
+	if out.Cancelled {
 		return out
 	}
 	if m.Expiries < maxExpiries {

@@ -97,7 +97,12 @@ func (s Slot) front() *Message { return cmp.Or(s.Claimed, s.Pending) }
 
 // messages yields the generations in delivery order.
 func (s Slot) messages(yield func(*Message) bool) {
-	_ = (s.Claimed == nil || yield(s.Claimed)) && (s.Pending == nil || yield(s.Pending))
+	if s.Claimed != nil && !yield(s.Claimed) {
+		return
+	}
+	if s.Pending != nil {
+		yield(s.Pending)
+	}
 }
 
 // replace returns s with m in place of old.
@@ -171,24 +176,16 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 	table, _, _ := strings.Cut(key, " ")
 	switch table {
 	case slotTable:
-		return decode(unmarshal, func(s Slot) bool {
-			return s.front() != nil &&
-				(s.Pending == nil || s.Pending.valid(false) && s.Pending.Lease == nil && s.Pending.Returned == "") &&
-				(s.Claimed == nil || s.Claimed.valid(false) && (s.Claimed.Lease != nil || s.Claimed.Returned != ""))
-		})
+		return decode(unmarshal, Slot.valid)
 	case failedTable:
 		return decode(unmarshal, func(f Failed) bool { return f.Message != nil && f.Message.valid(true) })
 	case queueTable:
-		return decode(unmarshal, func(q Queue) bool {
-			return q.Next <= MaxNumber && (q.Removal == "" || removals[q.Removal] != nil) && validate.Settings(q.Settings.public()) == nil
-		})
+		return decode(unmarshal, Queue.valid)
 	case noteTable:
 		_, name := splitKey(key)
 		return decodeNote(name, unmarshal)
 	case periodicTable:
-		return decode(unmarshal, func(p Periodic) bool {
-			return p.Next > 0 && p.PlannedAt >= 0 && p.Payload != "" && p.Timing.Every >= 0 && (p.Timing.Every == 0) != (p.Timing.Cron == "") && p.Meta.valid()
-		})
+		return decode(unmarshal, Periodic.valid)
 	case fenceKey:
 		return decode(unmarshal, func(n uint64) bool { return n <= MaxNumber })
 	case createdKey:
@@ -215,13 +212,78 @@ func decode[T any](unmarshal func(any) error, valid func(T) bool) (any, error) {
 	return record, nil
 }
 
+func (q Queue) valid() bool {
+	if q.Removal != "" && removals[q.Removal] == nil {
+		return false
+	}
+	return q.Next <= MaxNumber && validate.Settings(q.Settings.public()) == nil
+}
+
+func (p Periodic) valid() bool {
+	switch {
+	case p.Next <= 0 || p.PlannedAt < 0 || p.Payload == "":
+		return false
+	case p.Timing.Every < 0:
+		return false
+	case (p.Timing.Every == 0) == (p.Timing.Cron == ""): // it needs exactly one of them
+		return false
+	}
+	return p.Meta.valid()
+}
+
+func (s Slot) valid() bool {
+	if m := s.Pending; m != nil && (!m.valid(false) || m.wasClaimed()) {
+		return false
+	}
+	if m := s.Claimed; m != nil && (!m.valid(false) || !m.wasClaimed()) {
+		return false
+	}
+	return s.front() != nil
+}
+
+func (m *Message) wasClaimed() bool { return m.Lease != nil || m.Returned != "" }
+
+func (p *Payload) valid() bool {
+	return p.Size > 0 && p.Offset >= 0 && max(p.Size, p.Offset) <= MaxNumber
+}
+
+// valid checks a message of a failed record if failed is set, or else of a slot.
 func (m *Message) valid(failed bool) bool {
-	p := m.Payload
-	return p != nil && p.Size > 0 && p.Offset >= 0 && max(p.Size, p.Offset) <= MaxNumber &&
-		m.Generation != "" && m.Meta.valid() && 0 <= m.DelayedAt && m.DelayedAt <= m.NotBefore && rules.CheckText("key", m.Key) == nil &&
-		max(m.Seq, m.Attempts, m.Uncounted, m.Expiries) <= MaxNumber && m.Uncounted+m.Expiries <= m.Attempts &&
-		(!m.leased() || m.failures() > 0) && (m.Returned != reaped || m.Expiries > 0) &&
-		new(Counts).of(m.State) != nil && (m.State == queue.Failed) == failed && (m.State == queue.Processing) == m.leased()
+	switch {
+	case m.Generation == "" || m.Payload == nil || !m.Payload.valid():
+		return false
+	case !m.Meta.valid() || rules.CheckText("key", m.Key) != nil:
+		return false
+	case m.DelayedAt < 0 || m.DelayedAt > m.NotBefore:
+		return false
+	}
+	return m.validAttempts() && m.validState(failed)
+}
+
+func (m *Message) validAttempts() bool {
+	switch {
+	case max(m.Seq, m.Attempts, m.Uncounted, m.Expiries) > MaxNumber:
+		return false
+	case m.Uncounted+m.Expiries > m.Attempts:
+		return false
+	case m.leased() && m.failures() == 0: // the running attempt counts
+		return false
+	case m.Returned == reaped && m.Expiries == 0:
+		return false
+	}
+	return true
+}
+
+func (m *Message) validState(failed bool) bool {
+	switch m.State {
+	case queue.Failed:
+		return failed && !m.leased()
+	case queue.Processing:
+		return !failed && m.leased()
+	case queue.Ready, queue.Scheduled, queue.Blocked:
+		return !failed && !m.leased()
+	}
+	return false
 }
 
 // Ref identifies a stored message.

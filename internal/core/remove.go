@@ -66,7 +66,8 @@ func (q *queueTx) visible() (record Queue, hidden uint64) {
 	record = q.Queue
 	for _, state := range removals[q.Removal] {
 		if n := record.Counts.of(state); q.hides(state) {
-			hidden, *n = hidden+uint64(*n), 0
+			hidden += uint64(*n)
+			*n = 0
 		}
 	}
 	if q.Removal == deleteQueue {
@@ -126,7 +127,8 @@ func (q *queueTx) continueRemoval() (done bool) {
 		q.tx.write(importKey(q.Import.Token), q.name, nil)
 		q.Import = OpenImport{}
 	}
-	q.deleted, q.Removal = q.Removal == deleteQueue, ""
+	q.deleted = q.Removal == deleteQueue
+	q.Removal = ""
 	return true
 }
 

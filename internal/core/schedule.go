@@ -44,14 +44,17 @@ func (q *queueTx) catchUp(need int) (behind bool) {
 // before m, if there is one. ok is false if it gave up after maxPromote messages
 // that are not due.
 func (q *queueTx) promoteBefore(m *Message) (promoted, ok bool) {
-	p, examined, id := keyPrefix(q.name, m.Key)+rankAbsent, 0, ""
+	p := keyPrefix(q.name, m.Key) + rankAbsent
+	examined := 0
+	id := ""
 	for key, value := range q.tx.scan(p, p+number(m.Seq)) {
 		e := indexEntry{key, value.(string)}
 		if _, older := q.resolve(e); q.tx.stateOf(older) == queue.Ready {
 			id = e.id
 			break
 		}
-		if examined++; examined == maxPromote {
+		examined++
+		if examined == maxPromote {
 			return false, false
 		}
 	}

@@ -44,10 +44,11 @@ func (tx *Tx) checkReceipt(r queue.Receipt, s Slot) error {
 
 func (tx *Tx) ack(r queue.Receipt, result []byte) error {
 	q, s, err := tx.claimed(r)
-	if err == nil {
-		q.finish(r.ID, s, s.Claimed, &q.Counters.Completed, OutcomeNote{State: queue.Completed, Result: string(result)})
+	if err != nil {
+		return err
 	}
-	return err
+	q.finish(r.ID, s, s.Claimed, &q.Counters.Completed, OutcomeNote{State: queue.Completed, Result: string(result)})
+	return nil
 }
 
 // unreaped returns a copy of m as it was before a reap. The worker has shown a
@@ -62,11 +63,12 @@ func unreaped(m Message) Message {
 
 func (tx *Tx) release(r queue.Receipt, o queue.ReleaseOptions) (out queue.Returned, _ error) {
 	q, s, err := tx.claimed(r)
-	if err == nil {
-		out.Cancelled = s.Claimed.meta().Cancelled
-		q.release(r.ID, s, o)
+	if err != nil {
+		return out, err
 	}
-	return out, err
+	out.Cancelled = s.Claimed.meta().Cancelled
+	q.release(r.ID, s, o)
+	return out, nil
 }
 
 func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
@@ -74,7 +76,8 @@ func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
 		return
 	}
 	m := unreaped(*s.Claimed)
-	m.Returned, m.Lease = released, nil
+	m.Returned = released
+	m.Lease = nil
 	if o.Unhandled {
 		m.Returned = unhandled
 	}
@@ -103,7 +106,8 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 		return queue.Returned{}, err
 	}
 	out := queue.Returned{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt}
-	if out.Cancelled = q.finishIfCancelled(r.ID, s); out.Cancelled {
+	out.Cancelled = q.finishIfCancelled(r.ID, s)
+	if out.Cancelled {
 		return out, nil
 	}
 	m := unreaped(*s.Claimed)
@@ -112,7 +116,8 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 		out.FailedName = q.giveUp(r.ID, s, m)
 		return out, nil
 	}
-	m.Returned, m.Lease = retried, nil
+	m.Returned = retried
+	m.Lease = nil
 	tx.trackUnhandled(&m)
 	tx.setDelay(&m, o.Delay)
 	q.Counters.Retried++

@@ -69,7 +69,8 @@ func (tx *Tx) writable(name string) *queueTx {
 
 func (q *queueTx) save() {
 	before, _ := q.stored.(Queue)
-	claimed, resumed := q.Counters.Claimed != before.Counters.Claimed, before.Paused && !q.Paused
+	claimed := q.Counters.Claimed != before.Counters.Claimed
+	resumed := before.Paused && !q.Paused
 	if claimed || resumed || before.Counts.Ready == 0 && q.Counts.Ready > 0 {
 		q.WaitingSince = q.tx.Now.Millis()
 	}
@@ -131,7 +132,8 @@ func (q *queueTx) putSlot(id string, old, s Slot) {
 	q.writeSlot(id, old, s)
 
 	// Only the front message of a slot can be the head of a key.
-	before, now := old.frontKey(), s.frontKey()
+	before := old.frontKey()
+	now := s.frontKey()
 	if before != "" {
 		q.updateHead(before)
 	}
@@ -159,7 +161,8 @@ func (s Slot) withState(m *Message, state queue.State) Slot {
 // writeSlot stores s as it is, and updates the indexes and counts.
 func (q *queueTx) writeSlot(id string, old, s Slot) {
 	set(q.tx, prefix(slotTable, q.name)+id, old, s)
-	before, now := indexKeys(make([]string, 0, 8), q.name, old), indexKeys(make([]string, 0, 8), q.name, s)
+	before := indexKeys(make([]string, 0, 8), q.name, old)
+	now := indexKeys(make([]string, 0, 8), q.name, s)
 	for _, key := range before {
 		if !slices.Contains(now, key) {
 			q.tx.write(key, id, nil)
@@ -204,7 +207,8 @@ func (q *queueTx) keyLeased(key string) (leased bool) {
 func (q *queueTx) updateHead(key string) {
 	head, _ := q.head(key)
 	ready := indexEntry{key: prefix(turnIndex, q.name) + key}
-	if ready.id, _ = get[string](q.tx, ready.key); ready.id == head.id {
+	ready.id, _ = get[string](q.tx, ready.key)
+	if ready.id == head.id {
 		return
 	}
 	if ready.id != "" {

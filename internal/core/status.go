@@ -81,11 +81,13 @@ func (tx *Tx) due(names []string) (yes bool, next int64) {
 			return true, 0
 		}
 		allowed, refill := q.allowance()
-		if next = earliest(next, earliest(tick, refill)); allowed == 0 {
+		next = earliest(next, earliest(tick, refill))
+		if allowed == 0 {
 			continue
 		}
 		// Give each queue the same limit as a claim, so that both agree.
-		if tx.promoted = 0; q.Counts.Ready > 0 || q.catchUp(0) || q.Counts.Ready > 0 {
+		tx.promoted = 0
+		if q.Counts.Ready > 0 || q.catchUp(0) || q.Counts.Ready > 0 {
 			return true, 0
 		}
 		if m := q.nextDue(); m != nil {

@@ -23,48 +23,68 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 	switch c := change.(type) {
 	case queue.EnqueueChange:
 		c.Message, err = s.prepareMessage(op, c.Message)
-		change, kind, err = c, Enqueue, cmp.Or(rules.CheckQueue(c.Queue), err)
+		change = c
+		kind = Enqueue
+		err = cmp.Or(rules.CheckQueue(c.Queue), err)
 	case queue.ClaimChange:
 		c.Options, err = validate.ClaimOptions(c.Options)
-		change, kind, err = c, Grow, cmp.Or(rules.CheckQueue(c.Queue), err)
+		change = c
+		kind = Grow
+		err = cmp.Or(rules.CheckQueue(c.Queue), err)
 	case queue.LoadChange:
 		c.Options, err = validate.LoadOptions(c.Options)
-		change, kind, err = c, Grow, cmp.Or(rules.CheckQueue(c.Queue), rules.CheckID(c.ID), err)
+		change = c
+		kind = Grow
+		err = cmp.Or(rules.CheckQueue(c.Queue), rules.CheckID(c.ID), err)
 	case queue.AckChange:
-		op.Acks, err = true, cmp.Or(rules.CheckReceipt(c.Receipt), validate.Result(c.Result), op.addInline(len(c.Result)))
+		op.Acks = true
+		err = cmp.Or(rules.CheckReceipt(c.Receipt), validate.Result(c.Result), op.addInline(len(c.Result)))
 	case queue.Flow:
 		c, err = s.prepareFlow(op, c, 1, len(op.Payloads))
-		change, kind = c, Enqueue
+		change = c
+		kind = Enqueue
 	case queue.CancelChange:
 		err = validate.Ref(c.Ref)
 	case queue.RunNowChange:
-		kind, err = Grow, validate.Ref(c.Ref)
+		kind = Grow
+		err = validate.Ref(c.Ref)
 	case queue.ReleaseChange:
 		_, err = validate.ReleaseOptions(c.Options)
 		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.RetryChange:
 		c.Options, err = validate.RetryOptions(c.Options)
-		change, err = c, cmp.Or(rules.CheckReceipt(c.Receipt), err)
+		change = c
+		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.ExtendChange:
 		c.Lease, err = validate.Lease(c.Lease)
-		change, err = c, cmp.Or(rules.CheckReceipt(c.Receipt), err, validate.Progress(c.Progress))
+		change = c
+		err = cmp.Or(rules.CheckReceipt(c.Receipt), err, validate.Progress(c.Progress))
 	case queue.FailChange:
 		c.Options, err = validate.FailOptions(c.Options)
-		change, err = c, cmp.Or(rules.CheckReceipt(c.Receipt), err)
+		change = c
+		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.ReplacePayloadChange:
 		c.Payload, err = s.preparePayload(op, c.Payload)
-		change, kind, err = c, Grow, cmp.Or(rules.CheckReceipt(c.Receipt), err)
+		change = c
+		kind = Grow
+		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.ReapChange:
 		c.MaxExpiries = cmp.Or(c.MaxExpiries, rules.DefaultMaxExpiries)
-		change, op.Reaps, err = c, true, rules.CheckReceipt(c.Receipt)
+		change = c
+		op.Reaps = true
+		err = rules.CheckReceipt(c.Receipt)
 	case queue.ReprocessChange:
 		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
-		change, kind, err = c, Grow, checkFailed(c.Options.Namespace, c.FailedName)
+		change = c
+		kind = Grow
+		err = checkFailed(c.Options.Namespace, c.FailedName)
 	case queue.PurgeChange:
 		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
-		change, err = c, checkFailed(c.Options.Namespace, c.FailedName)
+		change = c
+		err = checkFailed(c.Options.Namespace, c.FailedName)
 	case queue.CursorChange:
-		kind, err = Grow, cmp.Or(rules.CheckQueue(c.Queue), rules.CheckCursor(c.Cursor))
+		kind = Grow
+		err = cmp.Or(rules.CheckQueue(c.Queue), rules.CheckCursor(c.Cursor))
 	default:
 		err = fmt.Errorf("unsupported change of type %T: %w", c, queue.ErrInvalid)
 	}
@@ -112,7 +132,8 @@ func (s *Client) prepareFlow(op *Op, f queue.Flow, depth, first int) (_ queue.Fl
 	f.Children = slices.Clone(f.Children)
 	for i, child := range f.Children {
 		child.Queue = cmp.Or(child.Queue, f.Queue)
-		if f.Children[i], err = s.prepareFlow(op, child, depth+1, first); err != nil {
+		f.Children[i], err = s.prepareFlow(op, child, depth+1, first)
+		if err != nil {
 			return f, fmt.Errorf("child %d: %w", i, err)
 		}
 	}
@@ -123,7 +144,8 @@ func (s *Client) prepareFlow(op *Op, f queue.Flow, depth, first int) (_ queue.Fl
 const maxInline = 64 << 20
 
 func (op *Op) addInline(n int) error {
-	if op.Inline += n; op.Inline > maxInline {
+	op.Inline += n
+	if op.Inline > maxInline {
 		return fmt.Errorf("more than %d bytes of results and headers in one call; split it: %w", maxInline, queue.ErrTooLarge)
 	}
 	return nil
@@ -187,9 +209,11 @@ func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue
 	if len(changes) > rules.MaxUpdate {
 		return nil, fmt.Errorf("an update has %d changes, the limit is %d: %w", len(changes), rules.MaxUpdate, queue.ErrTooLarge)
 	}
-	op, prepared := &Op{}, make([]queue.Change, len(changes))
+	op := &Op{}
+	prepared := make([]queue.Change, len(changes))
 	for i, c := range changes {
-		if prepared[i], err = s.prepare(op, c); err != nil {
+		prepared[i], err = s.prepare(op, c)
+		if err != nil {
 			return nil, updateRefused(i, err)
 		}
 	}
@@ -221,8 +245,12 @@ func (s *Client) change(ctx context.Context, c queue.Change) (queue.Applied, err
 }
 
 func addApplied(u *queue.UncertainError, out queue.Applied) {
-	u.Deliveries, u.Damaged, u.Deadline, u.Failed = out.Claimed.Deliveries, out.Claimed.Damaged, out.Deadline, out.Failed
-	if u.Enqueued = out.Flow; out.Enqueued.ID != "" {
+	u.Deliveries = out.Claimed.Deliveries
+	u.Damaged = out.Claimed.Damaged
+	u.Deadline = out.Deadline
+	u.Failed = out.Failed
+	u.Enqueued = out.Flow
+	if out.Enqueued.ID != "" {
 		u.Enqueued = []queue.Enqueued{out.Enqueued}
 	}
 	if out.Cancelling {

@@ -103,7 +103,8 @@ func (r *Report) explainUnclaimed(ctx context.Context, s *Client) error {
 			return err
 		}
 		if err != nil {
-			f.Code, f.Severity = diag.FindingUnreadable, queue.Problem
+			f.Code = diag.FindingUnreadable
+			f.Severity = queue.Problem
 			f.Detail = "every claim fails: " + err.Error()
 			f.Remedy = "check the disk and the permissions, and run: holdfast verify"
 			r.Findings[i] = f
@@ -118,10 +119,12 @@ func (r *Report) AddError(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil || errors.Is(err, queue.ErrInvalid) || errors.Is(err, queue.ErrClosed) {
 		return err
 	}
-	code, remedy := diag.FindingUnavailable, "run holdfast verify and follow its advice"
+	code := diag.FindingUnavailable
+	remedy := "run holdfast verify and follow its advice"
 	switch {
 	case errors.Is(err, queue.ErrFull):
-		code, remedy = diag.FindingLowSpace, "free some space on the store's disk"
+		code = diag.FindingLowSpace
+		remedy = "free some space on the store's disk"
 	case errors.Is(err, queue.ErrUnavailable):
 		remedy = "check that the server is running and can be reached"
 	case errors.Is(err, ErrCopying):

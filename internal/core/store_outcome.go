@@ -68,27 +68,32 @@ func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (o
 	// Reading many receipts after every commit would slow the store down, so the
 	// commits during a pause share one check.
 	pause := min(time.Duration(len(receipts)/8)*10*time.Millisecond, 250*time.Millisecond)
-	for err = CheckReceipts(receipts); err == nil && out == nil; {
-		checked := false
-		err = s.backend.Await(ctx, func(tx *Tx) (bool, int64) {
-			if out = nil; checked && pause > 0 {
-				return true, 0
-			}
-			out, checked = tx.interrupted(receipts), true
-			return out != nil, 0
-		})
-		if err == nil && out == nil {
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-				err = ctx.Err()
-			}
-		}
-	}
-	if err != nil {
+	if err := CheckReceipts(receipts); err != nil {
 		return nil, err
 	}
-	return out, nil
+	for {
+		checked := false
+		err = s.backend.Await(ctx, func(tx *Tx) (bool, int64) {
+			out = nil
+			if checked && pause > 0 {
+				return true, 0
+			}
+			out = tx.interrupted(receipts)
+			checked = true
+			return out != nil, 0
+		})
+		if err != nil {
+			return nil, err
+		}
+		if out != nil {
+			return out, nil
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
 }
 
 // Children implements queue.Store.
@@ -100,7 +105,9 @@ func (s *Client) Children(ctx context.Context, ref queue.Ref) (out []queue.Outco
 		if err != nil {
 			return nil, err
 		}
-		if out, ref.Generation = append(out, page.Outcomes...), page.Generation; len(out) >= page.Total {
+		out = append(out, page.Outcomes...)
+		ref.Generation = page.Generation
+		if len(out) >= page.Total {
 			return out, nil
 		}
 	}
@@ -109,12 +116,13 @@ func (s *Client) Children(ctx context.Context, ref queue.Ref) (out []queue.Outco
 // Cancel implements queue.Store.
 func (s *Client) Cancel(ctx context.Context, ref queue.Ref) (running bool, err error) {
 	out, err := s.change(ctx, queue.CancelChange{Ref: ref})
-	if err == nil {
-		// The marker for a parent's descendants is durable. If cancelling them
-		// fails here, the next Reap repeats it and returns the error.
-		_ = sweep(ctx, s.runner)
+	if err != nil {
+		return out.Cancelling, err
 	}
-	return out.Cancelling, err
+	// The marker for a parent's descendants is durable. If cancelling them fails
+	// here, the next Reap repeats it and returns the error.
+	_ = sweep(ctx, s.runner)
+	return out.Cancelling, nil
 }
 
 // RunNow implements queue.Store.

@@ -71,7 +71,8 @@ func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, 
 	if err != nil {
 		return time.Time{}, err
 	}
-	record.Next, record.PlannedAt = tickAfter(clock.Now), clock.Now
+	record.Next = tickAfter(clock.Now)
+	record.PlannedAt = clock.Now
 	next, err := run(ctx, s, &Op{Kind: Grow, Call: call("setPeriodic", p.Queue, p.Name, record)}, func(tx *Tx) (int64, error) {
 		return tx.setPeriodic(p.Queue, p.Name, record)
 	}, nil)
@@ -119,13 +120,20 @@ func dueWork(ctx context.Context, r Runner) (Maintenance, error) {
 // FirePeriodic implements queue.Store.
 func (s *Client) FirePeriodic(ctx context.Context) (time.Duration, error) {
 	m, err := dueWork(ctx, s.runner)
-	if err == nil && len(m.Periodic) > 0 {
-		if _, err = m.fireAll(ctx, s.runner); err == nil {
-			m, err = readMaintenance(ctx, s.runner)
+	if err != nil {
+		return 0, err
+	}
+	if len(m.Periodic) > 0 {
+		if _, err := m.fireAll(ctx, s.runner); err != nil {
+			return 0, err
+		}
+		m, err = readMaintenance(ctx, s.runner)
+		if err != nil {
+			return 0, err
 		}
 	}
-	if err != nil || m.Next == 0 {
-		return 0, err
+	if m.Next == 0 {
+		return 0, nil
 	}
 	return max(time.UnixMilli(m.Next).Sub(time.UnixMilli(m.Now)), time.Millisecond), nil
 }
@@ -157,7 +165,7 @@ func fireTicks(ctx context.Context, r Runner) (expired bool, _ error) {
 	return m.fireAll(ctx, r)
 }
 
-// fireAll is fireTicks for a caller that has already read the first due ticks.
+// fireAll fires the due ticks in m, and then any others that are due.
 func (m Maintenance) fireAll(ctx context.Context, r Runner) (expired bool, err error) {
 	for start := m.Now; err == nil && len(m.Periodic) > 0 && m.Periodic[0].Record.Next <= start; {
 		if err = m.fire(ctx, r, false); errors.Is(err, queue.ErrFull) {
@@ -182,10 +190,12 @@ func (m Maintenance) postponed(p NamedPeriodic) Tick {
 // fire commits the due ticks of m, or postpones them. A schedule that this
 // process cannot parse is postponed and reported, so that it stops no other work.
 func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
-	op, ticks := &Op{Kind: Settle}, make([]Tick, len(m.Periodic))
+	op := &Op{Kind: Settle}
+	ticks := make([]Tick, len(m.Periodic))
 	var invalid error
 	for i, named := range m.Periodic {
-		p, t := named.Record, &ticks[i]
+		p := named.Record
+		t := &ticks[i]
 		*t = m.postponed(named)
 		if postpone {
 			continue
@@ -201,12 +211,15 @@ func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
 				p.Next = recent
 			}
 		}
-		if t.Next = tickAfter(m.Now); !p.Skip || t.Next == tickAfter(p.Next) && m.Now-p.Next <= missedAfter {
+		t.Next = tickAfter(m.Now)
+		if !p.Skip || t.Next == tickAfter(p.Next) && m.Now-p.Next <= missedAfter {
 			t.ID = t.Name + time.UnixMilli(p.Next).UTC().Format("-20060102T150405Z")
-			op.Kind, op.Payloads = Enqueue, append(op.Payloads, len(p.Payload))
+			op.Kind = Enqueue
+			op.Payloads = append(op.Payloads, len(p.Payload))
 		}
 	}
-	op.Call, op.Apply = call("tick", ticks), func(tx *Tx) error {
+	op.Call = call("tick", ticks)
+	op.Apply = func(tx *Tx) error {
 		tx.applyTicks(ticks)
 		return nil
 	}

@@ -71,7 +71,8 @@ func (s *Client) EnqueueBatch(ctx context.Context, name string, messages []queue
 	if err := rules.CheckQueue(name); err != nil || len(messages) == 0 {
 		return nil, err
 	}
-	op, prepared := &Op{Kind: Enqueue}, make([]queue.Message, len(messages))
+	op := &Op{Kind: Enqueue}
+	prepared := make([]queue.Message, len(messages))
 	err := eachOfBatch(len(messages), func(i int) (err error) {
 		prepared[i], err = s.prepareMessage(op, messages[i])
 		return err
@@ -107,11 +108,14 @@ func (s *Client) Claim(ctx context.Context, name string, o queue.ClaimOptions) (
 			out.Claimed, out.More = tx.claim(name, o)
 			return out, nil
 		}, func(u *queue.UncertainError, out step) {
-			u.Deliveries, u.Damaged = out.Claimed.Deliveries, slices.Concat(all.Damaged, out.Claimed.Damaged)
+			u.Deliveries = out.Claimed.Deliveries
+			u.Damaged = slices.Concat(all.Damaged, out.Claimed.Damaged)
 		})
 		switch {
 		case err == nil:
-			all.Deliveries, all.Damaged, more = out.Claimed.Deliveries, append(all.Damaged, out.Claimed.Damaged...), out.More
+			all.Deliveries = out.Claimed.Deliveries
+			all.Damaged = append(all.Damaged, out.Claimed.Damaged...)
+			more = out.More
 		case len(all.Damaged) > 0 && !errors.Is(err, queue.ErrUncertain):
 			return all, nil // those are committed; the next claim returns the error
 		default:

@@ -126,16 +126,19 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 	for _, table := range exportedTables {
 		from := table + " "
 		if strings.HasPrefix(cursor, from) {
-			from, cursor = after(cursor), ""
+			from = after(cursor)
+			cursor = ""
 		} else if cursor != "" {
 			continue
 		}
 		for key, record := range tx.scan(from, end(table+" ")) {
-			if record = tx.visibleRecord(key, record); record != nil {
+			record = tx.visibleRecord(key, record)
+			if record != nil {
 				out.Records = append(out.Records, Record{key, EditMessages(record, withData)})
 				size += int64(inlineBytes(record))
 			}
-			if limit--; limit <= 0 || size >= ExportBytes {
+			limit--
+			if limit <= 0 || size >= ExportBytes {
 				out.Next = key
 				return out
 			}
@@ -215,7 +218,8 @@ func (tx *Tx) importRecord(key string, record any) {
 		q := tx.queue(name)
 		r, ok := record.(Queue)
 		r.Counts = q.Counts
-		q.Queue, q.deleted = r, !ok
+		q.Queue = r
+		q.deleted = !ok
 		if ok && q.stored == nil { // save would skip a record that is all zero
 			tx.write(key, nil, r)
 			q.stored = r
@@ -261,7 +265,8 @@ func Portable(record any) any {
 			m.Returned = released
 			m.Uncounted++
 		}
-		if m.Lease = nil; m.State != queue.Failed {
+		m.Lease = nil
+		if m.State != queue.Failed {
 			m.State = queue.Ready
 		}
 	})

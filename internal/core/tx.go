@@ -108,7 +108,9 @@ func (tx *Tx) Revision() uint64 {
 func (tx *Tx) Update(f func(*Tx) error) error {
 	mark := tx.writes
 	clear(tx.queues)
-	tx.promoted, tx.ticked, tx.removing = 0, false, false
+	tx.promoted = 0
+	tx.ticked = false
+	tx.removing = false
 	if err := catchAbort(func() error { return f(tx) }); err != nil {
 		tx.rollback(mark)
 		return err
@@ -236,7 +238,8 @@ func (tx *Tx) entries(from, to string, limit int) (list []indexEntry) {
 		return nil
 	}
 	for key, id := range tx.scan(from, to) {
-		if list = append(list, indexEntry{key, id.(string)}); len(list) == limit {
+		list = append(list, indexEntry{key, id.(string)})
+		if len(list) == limit {
 			break
 		}
 	}

@@ -20,17 +20,26 @@ func makeDirectory(dirfd int, name string) error {
 	if err := retry(func() error { return unix.Mkdirat(dirfd, name, dirMode) }); err != nil {
 		return err
 	}
-	info, err := lstatat(dirfd, name)
-	if err == nil && info.Mode.Perm() != dirMode {
-		// Flags must be 0: AT_SYMLINK_NOFOLLOW, which os.Root.Chmod passes, uses
-		// fchmodat2, and Android kills the process for that. fchmod will not do,
-		// because the umask may have made the directory unopenable.
-		err = retry(func() error { return unix.Fchmodat(dirfd, name, dirMode, 0) })
-	}
-	if err != nil {
+	if err := fixDirMode(dirfd, name); err != nil {
 		_ = unix.Unlinkat(dirfd, name, unix.AT_REMOVEDIR) // cleanup; err is the cause
+		return err
 	}
-	return err
+	return nil
+}
+
+// fixDirMode undoes the effect of the umask on a new directory.
+func fixDirMode(dirfd int, name string) error {
+	info, err := lstatat(dirfd, name)
+	if err != nil {
+		return err
+	}
+	if info.Mode.Perm() == dirMode {
+		return nil
+	}
+	// Flags must be 0: AT_SYMLINK_NOFOLLOW, which os.Root.Chmod passes, uses
+	// fchmodat2, and Android kills the process for that. fchmod will not do,
+	// because the umask may have made the directory unopenable.
+	return retry(func() error { return unix.Fchmodat(dirfd, name, dirMode, 0) })
 }
 
 // Create uses O_EXCL, which also rejects symlinks, even dangling ones
@@ -51,14 +60,22 @@ func createFile(dirfd int, name string) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	info, err := fstat(fd)
-	if err == nil && info.Mode.Perm() != fileMode {
-		err = retry(func() error { return unix.Fchmod(fd, fileMode) })
-	}
-	if err != nil {
+	if err := fixFileMode(fd); err != nil {
 		unix.Close(fd)
 		_ = unix.Unlinkat(dirfd, name, 0) // cleanup; err is the cause
 		return -1, err
 	}
 	return fd, nil
+}
+
+// fixFileMode undoes the effect of the umask on a new file.
+func fixFileMode(fd int) error {
+	info, err := fstat(fd)
+	if err != nil {
+		return err
+	}
+	if info.Mode.Perm() == fileMode {
+		return nil
+	}
+	return retry(func() error { return unix.Fchmod(fd, fileMode) })
 }

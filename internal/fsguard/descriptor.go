@@ -59,11 +59,14 @@ func (d *descriptor) control(f func(fd int) error) error {
 // drive's cache (fsync(2)). It avoids fdatasync because length and block
 // allocation are metadata. Package os retries EINTR.
 func (d *descriptor) sync(op Op) error {
-	err := d.file.Sync()
-	if err == nil && op == OpSyncDir {
-		// After a shutdown, XFS reports success for a directory fsync although it
-		// lost the unlogged changes. fstat does return EIO.
-		_, err = d.file.Stat()
+	if err := d.file.Sync(); err != nil {
+		return wrap(op, d.name, err)
 	}
+	if op != OpSyncDir {
+		return nil
+	}
+	// After a shutdown, XFS reports success for a directory fsync although it
+	// lost the unlogged changes. fstat does return EIO.
+	_, err := d.file.Stat()
 	return wrap(op, d.name, err)
 }

@@ -73,7 +73,8 @@ func (d *osDir) openDir(dirfd int, name string) (*osDir, error) {
 	}
 	sub := &osDir{dirHandle: dirHandle{descriptor: newDescriptor(fd, name)}}
 	// With "/." the kernel rejects a non-directory without opening it.
-	if sub.root, err = d.root.OpenRoot(name + "/."); err != nil {
+	sub.root, err = d.root.OpenRoot(name + "/.")
+	if err != nil {
 		sub.file.Close()
 		return nil, err
 	}

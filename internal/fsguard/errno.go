@@ -40,7 +40,7 @@ func retry(f func() error) error {
 	}
 }
 
-// retryFD is retry for a call that opens a descriptor.
+// retryFD repeats a call that returns a descriptor while it fails with EINTR.
 func retryFD(f func() (int, error)) (fd int, err error) {
 	err = retry(func() error {
 		fd, err = f()

@@ -203,7 +203,8 @@ type Dir interface {
 	// returns ErrSymlink, ErrNotPlain or ErrLinked. It never blocks on a FIFO.
 	Open(name string) (File, error)
 
-	// OpenWrite is Open for reading and writing. It truncates nothing.
+	// OpenWrite opens a file for reading and writing, with the checks of Open.
+	// It truncates nothing.
 	OpenWrite(name string) (File, error)
 
 	// WriteFile atomically replaces name with a file of mode 0600. The content

@@ -43,7 +43,8 @@ func (d *dirHandle) at(name string, f func(dirfd int, name string) error) error 
 	})
 }
 
-// atFD is at for a call that opens a descriptor.
+// atFD validates name and passes it, with the descriptor that it is relative to,
+// to a call that opens a new descriptor.
 func (d *dirHandle) atFD(name string, open func(dirfd int, name string) (int, error)) (int, error) {
 	fd := -1
 	err := d.at(name, func(dirfd int, name string) (err error) {
@@ -85,7 +86,7 @@ func join(path, name string) string {
 
 func (d *dirHandle) base() *dirHandle { return d }
 
-// Lstat is fstatat with AT_SYMLINK_NOFOLLOW.
+// Lstat calls fstatat with AT_SYMLINK_NOFOLLOW.
 func (d *dirHandle) Lstat(name string) (info Info, err error) {
 	err = d.at(name, func(dirfd int, at string) (err error) {
 		info, err = lstatat(dirfd, at)

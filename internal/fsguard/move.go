@@ -50,14 +50,15 @@ func (d *dirHandle) peer(to Dir) *dirHandle {
 
 // atBoth is like at for a system call that takes two names.
 func (d *dirHandle) atBoth(op Op, oldName string, to *dirHandle, newName string, call func(int, string, int, string) error) error {
-	err := cmp.Or(CheckName(oldName), CheckName(newName))
-	if err == nil && to == nil {
-		err = ErrForeign
+	names := oldName + " to " + newName
+	if err := cmp.Or(CheckName(oldName), CheckName(newName)); err != nil {
+		return wrap(op, names, err)
 	}
-	if err == nil {
-		err = d.at(oldName, func(fromfd int, from string) error {
-			return to.at(newName, func(tofd int, new string) error { return call(fromfd, from, tofd, new) })
-		})
+	if to == nil {
+		return wrap(op, names, ErrForeign)
 	}
-	return wrap(op, oldName+" to "+newName, err)
+	err := d.at(oldName, func(fromfd int, from string) error {
+		return to.at(newName, func(tofd int, new string) error { return call(fromfd, from, tofd, new) })
+	})
+	return wrap(op, names, err)
 }

@@ -35,16 +35,7 @@ func openPlain(dirfd int, name string, access int) (int, error) {
 		if err != nil {
 			return -1, explain(dirfd, name, 0, err)
 		}
-		info, err := fstat(fd)
-		if err == nil {
-			err = checkPlain(info)
-		}
-		if err == nil {
-			// Clear O_NONBLOCK to stay out of the poller, since kqueue mishandles
-			// regular files (go.dev/issue/19093). F_SETFL keeps the access mode
-			// (fcntl(2)).
-			_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, 0)
-		}
+		info, err := acceptPlain(fd)
 		if err == nil {
 			return fd, nil
 		}
@@ -54,6 +45,22 @@ func openPlain(dirfd int, name string, access int) (int, error) {
 		}
 		return -1, err
 	}
+}
+
+// acceptPlain checks a newly opened file and makes its descriptor blocking. It
+// returns the file's Info also if the check fails.
+func acceptPlain(fd int) (Info, error) {
+	info, err := fstat(fd)
+	if err != nil {
+		return info, err
+	}
+	if err := checkPlain(info); err != nil {
+		return info, err
+	}
+	// Clear O_NONBLOCK to stay out of the poller, since kqueue mishandles regular
+	// files (go.dev/issue/19093). F_SETFL keeps the access mode (fcntl(2)).
+	_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, 0)
+	return info, err
 }
 
 // checkPlain requires a regular file with one link.

@@ -5,6 +5,7 @@ package fsguard
 import (
 	"cmp"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strconv"
 
@@ -49,7 +50,8 @@ func (d *pathDir) OpenDir(name string) (Dir, error) {
 func (d *pathDir) reopen() (*pathDir, error) {
 	var same *pathDir
 	err := d.control(func(int) (err error) { // keep d open so its inode is not reused
-		if same, err = openRoot(d.path); err != nil {
+		same, err = openRoot(d.path)
+		if err != nil {
 			return cmp.Or(d.inPlace(), err)
 		}
 		if same.identity != d.identity {
@@ -65,7 +67,8 @@ func (d *pathDir) reopen() (*pathDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	same.name, same.nofollow = ".", d.nofollow
+	same.name = "."
+	same.nofollow = d.nofollow
 	return same, nil
 }
 
@@ -92,29 +95,37 @@ func (d *pathDir) WriteFile(name string, data []byte) error {
 		if err != nil {
 			return err
 		}
-		f := &osFile{newDescriptor(fd, temp)}
-		_, err = f.file.Write(data)
-		if err == nil {
-			err = f.file.Sync()
-		}
-		if cerr := f.file.Close(); err == nil {
-			err = cerr
-		}
-		if err == nil {
-			err = replaceFile(dirfd, temp, at)
-		}
-		if err != nil {
+		if err := writeAndClose(newDescriptor(fd, temp).file, data); err != nil {
 			_ = unix.Unlinkat(dirfd, temp, 0) // cleanup; err is the cause
+			return err
 		}
-		return err
+		if err := replaceFile(dirfd, temp, at); err != nil {
+			_ = unix.Unlinkat(dirfd, temp, 0)
+			return err
+		}
+		return nil
 	}))
+}
+
+// writeAndClose writes and syncs data. It always closes f.
+func writeAndClose(f *os.File, data []byte) error {
+	if _, err := f.Write(data); err != nil {
+		_ = f.Close() // err is the cause
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		_ = f.Close()
+		return err
+	}
+	return f.Close()
 }
 
 func (d *pathDir) createTemp(name string) (fd int, temp string, err error) {
 	prefix := join(d.path, "."+name)
 	for range 10_000 {
 		temp = prefix + strconv.FormatInt(rand.Int64(), 10)
-		if fd, err = createFile(unix.AT_FDCWD, temp); err != unix.EEXIST {
+		fd, err = createFile(unix.AT_FDCWD, temp)
+		if err != unix.EEXIST {
 			break
 		}
 	}

@@ -54,10 +54,11 @@ var probes = []struct {
 	}},
 	{"openat", func(dirfd int) error {
 		fd, err := unix.Openat(dirfd, "", unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
-		if err == nil {
-			unix.Close(fd)
+		if err != nil {
+			return err
 		}
-		return err
+		unix.Close(fd)
+		return nil
 	}},
 	{"mkdirat", func(dirfd int) error { return unix.Mkdirat(dirfd, "", dirMode) }},
 	{"unlinkat", func(dirfd int) error { return unix.Unlinkat(dirfd, "", 0) }},

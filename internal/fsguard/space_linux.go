@@ -75,7 +75,8 @@ func fstatfs(fd int) (Space, error) {
 	space := typeSpace(uint32(st.Type)) // 32 bits hold every magic; f_type may be wider and signed
 	space.Free = blockBytes(uint64(st.Bavail), uint64(st.Bsize))
 	space.Used = blockBytes(uint64(st.Blocks-min(st.Bfree, st.Blocks)), uint64(st.Bsize))
-	space.Inodes, space.FreeInodes = uint64(st.Files), uint64(st.Ffree)
+	space.Inodes = uint64(st.Files)
+	space.FreeInodes = uint64(st.Ffree)
 	return space, nil
 }
 

@@ -13,6 +13,7 @@ func fstatfs(fd int) (Space, error) {
 	space := typeSpace(st.Fstypename[:], uint64(st.Flag))
 	space.Free = blockBytes(uint64(st.Bavail), uint64(st.Frsize))
 	space.Used = blockBytes(uint64(st.Blocks-min(st.Bfree, st.Blocks)), uint64(st.Frsize))
-	space.Inodes, space.FreeInodes = uint64(st.Files), uint64(st.Favail)
+	space.Inodes = uint64(st.Files)
+	space.FreeInodes = uint64(st.Favail)
 	return space, nil
 }

@@ -12,6 +12,7 @@ func fstatfs(fd int) (Space, error) {
 	space := typeSpace(st.F_fstypename[:], uint64(st.F_flags))
 	space.Free = blockBytes(available(st.F_bavail), uint64(st.F_bsize))
 	space.Used = blockBytes(uint64(st.F_blocks-min(st.F_bfree, st.F_blocks)), uint64(st.F_bsize))
-	space.Inodes, space.FreeInodes = st.F_files, available(st.F_favail)
+	space.Inodes = st.F_files
+	space.FreeInodes = available(st.F_favail)
 	return space, nil
 }

@@ -12,6 +12,7 @@ func fstatfs(fd int) (Space, error) {
 	space := typeSpace(st.Fstypename[:], uint64(st.Flags))
 	space.Free = blockBytes(available(int64(st.Bavail)), uint64(st.Bsize))
 	space.Used = blockBytes(uint64(st.Blocks-min(st.Bfree, st.Blocks)), uint64(st.Bsize))
-	space.Inodes, space.FreeInodes = uint64(st.Files), available(int64(st.Ffree))
+	space.Inodes = uint64(st.Files)
+	space.FreeInodes = available(int64(st.Ffree))
 	return space, nil
 }

@@ -38,11 +38,11 @@ func newWatch(dir, name string) (*osWatch, error) {
 		return nil, err
 	}
 	info, err := fstatat(unix.AT_FDCWD, dir, 0)
-	if err == nil && !info.Mode.IsDir() {
-		err = ErrNotPlain // inotify would watch a file too
-	}
 	if err != nil {
 		return nil, err
+	}
+	if !info.Mode.IsDir() {
+		return nil, ErrNotPlain // inotify would watch a file too
 	}
 	watcher, err := fsnotify.NewWatcher()
 	if err != nil {

@@ -151,7 +151,8 @@ func (b *Batcher[C]) serve(wait bool) (more bool) {
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.running = len(b.waiting) > 0; b.closed {
+	b.running = len(b.waiting) > 0
+	if b.closed {
 		b.engine.Release()
 	}
 	b.changed.Broadcast()
@@ -180,11 +181,13 @@ func (b *Batcher[C]) take(exclusive bool) (batch []*request[C], calls []C) {
 			return false
 		}
 		// The totals keep growing, so no later call overtakes one that is left.
-		total.Bytes, total.Files = total.Bytes+r.Bytes, total.Files+r.Files
+		total.Bytes += r.Bytes
+		total.Files += r.Files
 		if len(batch) == MaxCalls || len(batch) > 0 && (total.Bytes > MaxBytes || total.Files > MaxFiles) {
 			return false
 		}
-		batch, calls = append(batch, r), append(calls, r.call)
+		batch = append(batch, r)
+		calls = append(calls, r.call)
 		return true
 	})
 	return batch, calls

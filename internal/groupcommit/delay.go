@@ -30,7 +30,9 @@ const (
 // record notes the end of a batch, after its callers have been woken. waiting is
 // the number of calls that were queued before that.
 func (d *delay) record(served, waiting int) {
-	d.served, d.expected, d.at = served, min(served+waiting, MaxCalls), time.Now()
+	d.served = served
+	d.expected = min(served+waiting, MaxCalls)
+	d.at = time.Now()
 	if d.expected < 2 {
 		d.expected = 0
 	}
@@ -56,9 +58,11 @@ func (d *delay) wait(state func() State) bool {
 	waiting := first
 	for yields := d.idle / (20 * time.Nanosecond); yields >= 0; yields-- {
 		runtime.Gosched()
-		s, now := state(), time.Now()
+		s := state()
+		now := time.Now()
 		if s.Waiting > waiting {
-			waiting, quiet = s.Waiting, now.Add(d.idle)
+			waiting = s.Waiting
+			quiet = now.Add(d.idle)
 		}
 		if waiting >= d.expected || s.Closed || now.After(quiet) || now.After(end) {
 			break

@@ -112,7 +112,8 @@ func (s Schedule) Next(t time.Time) time.Time {
 		case !hourly && next.Before(end.Add(offset(end)-offset(period))): // skipped
 			return end
 		default:
-			period, t = end, end.Add(-time.Second)
+			period = end
+			t = end.Add(-time.Second)
 		}
 	}
 }

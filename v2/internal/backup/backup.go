@@ -100,7 +100,8 @@ func (w *writer) put(ctx context.Context, e entry, data []byte, step int64) erro
 		return err
 	}
 	w.files = append(w.files, fileSum{e.path(), int64(len(data)), fmt.Sprintf("%x", sha256.Sum256(data))})
-	if w.done += step; w.progress != nil {
+	w.done += step
+	if w.progress != nil {
 		w.progress(w.done, w.total)
 	}
 	return nil
@@ -135,10 +136,10 @@ func (w *writer) putPayloads(ctx context.Context, list []verify.Payload) error {
 
 func (w *writer) finish(m manifest) (Report, error) {
 	text, err := m.encode()
-	if err == nil {
-		err = w.to.finish(text)
-	}
 	if err != nil {
+		return Report{}, err
+	}
+	if err := w.to.finish(text); err != nil {
 		return Report{}, err
 	}
 	r := Report{

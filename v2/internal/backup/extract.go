@@ -89,9 +89,10 @@ func (x *extractor) read(ctx context.Context, e entry, consume func() error) err
 func (x *extractor) copyIndex(ctx context.Context) (st *disk.State, err error) {
 	err = x.read(ctx, entry{file: disk.StateFile}, func() error {
 		text, err := readAll(x.in, disk.StateFile, disk.MaxStateBytes)
-		if err == nil {
-			st, err = disk.DecodeState(text, x.to.indexReader())
+		if err != nil {
+			return err
 		}
+		st, err = disk.DecodeState(text, x.to.indexReader())
 		return err
 	})
 	if err != nil {
@@ -137,7 +138,8 @@ var padding = strings.Repeat(" ", 4096)
 // copyPayloads rebuilds an object with each payload at its original offset.
 // Spaces replace the omitted payloads, so the object is still a JSON array.
 func (x *extractor) copyPayloads(file fsguard.File, list []verify.Payload) error {
-	path, isArray := list[0].Path(), len(list) > 1
+	path := list[0].Path()
+	isArray := len(list) > 1
 	x.out.Reset(io.NewOffsetWriter(file, 0)) // it keeps write errors for Flush
 	var end int64
 	for i, p := range list {

@@ -43,13 +43,16 @@ func (o *output) create(e entry, fill func(fsguard.File) error) error {
 	}
 	u, err := disk.CreateObject(o.objects, e.object, e.file)
 	o.unsynced = append(o.unsynced, u)
-	if err == nil {
-		err = fill(u.File)
+	if err != nil {
+		return err
 	}
-	if err == nil && len(o.unsynced) == syncBatch {
-		err = o.syncWith()
+	if err := fill(u.File); err != nil {
+		return err
 	}
-	return err
+	if len(o.unsynced) == syncBatch {
+		return o.syncWith()
+	}
+	return nil
 }
 
 func (o *output) put(e entry, data []byte) error {

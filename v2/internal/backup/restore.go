@@ -67,12 +67,15 @@ func (t *Target) restore(ctx context.Context, from Source) (Restored, error) {
 		return Restored{}, err
 	}
 	result, err := t.build(ctx, from, root)
-	if err == nil {
-		err = root.Rename(disk.RestoringDir, disk.NamespaceDir) // the commit point
+	abandon := func(cause error) (Restored, error) {
+		_ = RemoveAll(root, disk.RestoringDir) // Open reports any remainder
+		return Restored{}, asBackupError(cause)
 	}
 	if err != nil {
-		_ = RemoveAll(root, disk.RestoringDir) // Open reports any remainder
-		return Restored{}, asBackupError(err)
+		return abandon(err)
+	}
+	if err := root.Rename(disk.RestoringDir, disk.NamespaceDir); err != nil { // the commit point
+		return abandon(err)
 	}
 	if err := root.Sync(); err != nil {
 		return Restored{}, fmt.Errorf("directory fsync failed, so the restore may not be durable; remove the store and restore again: %w", disk.SyncError(err))
@@ -102,10 +105,12 @@ func (t *Target) lockEmpty(ctx context.Context, root fsguard.Dir) error {
 func (t *Target) build(ctx context.Context, from Source, root fsguard.Dir) (_ Restored, err error) {
 	out := &output{fsys: t.FS}
 	defer out.Close()
-	if out.dir, err = makeDir(root, disk.RestoringDir); err != nil {
+	out.dir, err = makeDir(root, disk.RestoringDir)
+	if err != nil {
 		return Restored{}, err
 	}
-	if out.objects, err = makeDir(out.dir, disk.ObjectsDir); err != nil {
+	out.objects, err = makeDir(out.dir, disk.ObjectsDir)
+	if err != nil {
 		return Restored{}, err
 	}
 	old, inv, err := extract(ctx, from, out)
@@ -139,7 +144,8 @@ func (t *Target) nextState(old *disk.State) (st *disk.State, released int64, err
 	}
 	st = old.Next(commit)
 	st.Resolved = nil
-	if st.Store, err = disk.NewToken(t.Rand); err != nil {
+	st.Store, err = disk.NewToken(t.Rand)
+	if err != nil {
 		return nil, 0, err
 	}
 	err = (&core.Tx{Tables: st.Tree, Now: t.Now}).Update(func(tx *core.Tx) error {
@@ -207,11 +213,13 @@ func (t *Target) writeNamespace(out *output, st *disk.State) error {
 // readBack verifies the new store from its files.
 func (t *Target) readBack(ctx context.Context, out *output) (r verify.Report, err error) {
 	h := &disk.Handles{Namespace: out.dir, Objects: out.objects}
-	if h.Format, err = out.dir.Open(disk.FormatFile); err != nil {
+	h.Format, err = out.dir.Open(disk.FormatFile)
+	if err != nil {
 		return r, err
 	}
 	defer h.Format.Close()
-	if h.Lock, err = out.dir.Open(disk.LockFile); err != nil {
+	h.Lock, err = out.dir.Open(disk.LockFile)
+	if err != nil {
 		return r, err
 	}
 	defer h.Lock.Close()

@@ -4,7 +4,6 @@ package backup
 
 import (
 	"archive/tar"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -40,19 +39,28 @@ func DirSink(fsys fsguard.FS, dir string, allowUnsafe bool) (Sink, error) {
 		return nil, disk.AsUnsafe(err)
 	}
 	d := &dirSink{output{fsys: fsys, dir: root}}
-	names, err := root.ReadDir()
-	if err = cmp.Or(err, disk.CheckOwner(root, allowUnsafe, false)); err == nil && len(names) > 0 {
-		err = fmt.Errorf("%s contains %q: %w", dir, names[0], queue.ErrNotEmpty)
-	}
-	if err == nil {
-		// If two backups race for dir, this fails for the second one.
-		d.objects, err = makeDir(root, disk.ObjectsDir)
-	}
-	if err != nil {
+	if err := d.prepare(dir, allowUnsafe); err != nil {
 		d.Close()
 		return nil, err
 	}
 	return d, nil
+}
+
+// prepare checks that the destination is empty and safe, and creates objects/.
+func (d *dirSink) prepare(path string, allowUnsafe bool) error {
+	names, err := d.dir.ReadDir()
+	if err != nil {
+		return err
+	}
+	if err := disk.CheckOwner(d.dir, allowUnsafe, false); err != nil {
+		return err
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("%s contains %q: %w", path, names[0], queue.ErrNotEmpty)
+	}
+	// If two backups race for the directory, this fails for the second one.
+	d.objects, err = makeDir(d.dir, disk.ObjectsDir)
+	return err
 }
 
 func (d *dirSink) finish(manifest []byte) error {
@@ -103,9 +111,10 @@ func TarSink(w io.Writer, modified time.Time) Sink {
 
 func (t tarSink) put(e entry, data []byte) error {
 	err := t.w.WriteHeader(&tar.Header{Name: e.path(), Size: int64(len(data)), Mode: 0o600, ModTime: t.modified})
-	if err == nil {
-		_, err = t.w.Write(data)
+	if err != nil {
+		return err
 	}
+	_, err = t.w.Write(data)
 	return err
 }
 

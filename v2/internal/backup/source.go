@@ -24,10 +24,13 @@ type Source interface {
 
 func readAll(in io.Reader, path string, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(in, limit+1))
-	if err == nil && int64(len(data)) > limit {
-		err = badEntry(path, "is longer than %d bytes", limit)
+	if err != nil {
+		return data, err
 	}
-	return data, err
+	if int64(len(data)) > limit {
+		return data, badEntry(path, "is longer than %d bytes", limit)
+	}
+	return data, nil
 }
 
 type dirSource struct{ root fsguard.Dir }
@@ -88,7 +91,8 @@ func (t tarSource) read(e entry, f func(io.Reader) error) error {
 	if err := f(t.r); err != nil || e.file != disk.ManifestFile {
 		return tarError(e, err)
 	}
-	switch h, err = t.r.Next(); err {
+	h, err = t.r.Next()
+	switch err {
 	case io.EOF:
 		return nil
 	case nil:

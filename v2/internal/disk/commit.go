@@ -25,18 +25,23 @@ func (u *UncertainCommit) Unwrap() error { return u.Err }
 // Commit replaces the state that Current returned with next. On nil, next is
 // durable. Any error other than *UncertainCommit means that nothing changed.
 func (s *Session) Commit(l *Lock, next *State, now core.Instant, space SpaceLimit) error {
-	owner, err := NewToken(s.Rand)
-	if err == nil {
-		err = l.Sign(NewOwner(owner, now))
-	}
-	if err == nil {
-		err = s.publish(l, next, space, l.Handles.Namespace)
-	}
+	err := s.signAndPublish(l, next, now, space)
 	if IsFull(err) {
 		l.ReserveUsed = true
 		s.freeing.Wait() // before the caller measures the free space
 	}
 	return err
+}
+
+func (s *Session) signAndPublish(l *Lock, next *State, now core.Instant, space SpaceLimit) error {
+	owner, err := NewToken(s.Rand)
+	if err != nil {
+		return err
+	}
+	if err := l.Sign(NewOwner(owner, now)); err != nil {
+		return err
+	}
+	return s.publish(l, next, space, l.Handles.Namespace)
 }
 
 // publish is the commit protocol. The lock holds an owner record throughout.
@@ -53,13 +58,15 @@ func (s *Session) publish(l *Lock, next *State, space SpaceLimit, syncDir fsguar
 
 	// Write and fsync the objects and the temporary state file. No committed
 	// state refers to them, so a crash here leaves only garbage.
-	if err = w.write(objects, s.text); err == nil {
-		err = w.sync()
+	if err := w.write(objects, s.text); err != nil {
+		w.remove()
+		return err
 	}
-	if err == nil {
-		err = s.checkUnchanged(h)
+	if err := w.sync(); err != nil {
+		w.remove()
+		return err
 	}
-	if err != nil {
+	if err := s.checkUnchanged(h); err != nil {
 		w.remove()
 		return err
 	}
@@ -97,13 +104,17 @@ func (s *Session) prepare(h *Handles, next *State, space SpaceLimit) ([]Object, 
 		return nil, err
 	}
 	objects, err := PackPayloads(next.Tree, s.Rand)
+	if err != nil {
+		return nil, IndexError(err)
+	}
 	segments := space.Collect.Segments
-	if err == nil && !space.Full && !space.Collect.Compacted {
+	if !space.Full && !space.Collect.Compacted {
 		segments, err = next.Tree.Maintain(s.Index, s.NewObjectName)
+		if err != nil {
+			return nil, IndexError(err)
+		}
 	}
-	if err == nil {
-		s.text, err = EncodeState(s.text, next)
-	}
+	s.text, err = EncodeState(s.text, next)
 	if err != nil {
 		return nil, IndexError(err)
 	}
@@ -142,7 +153,8 @@ func (s *Session) markUncertain(l *Lock, next *State, cause error) error {
 	if err := l.MarkUncertain(); err != nil {
 		u.Err = errors.Join(u.Err, err) // the unmarked record stops others too
 	}
-	s.uncertain, l.Handles.Poisoned = l.Owner.Token, true
+	s.uncertain = l.Owner.Token
+	l.Handles.Poisoned = true
 	s.dropCache()
 	s.Stats.Uncertain.Add(1)
 	s.OnCommit(Token{})
@@ -167,7 +179,8 @@ func (s *Session) committed(next *State, w *staging) {
 	}
 	written := len(s.text)
 	for _, o := range w.created {
-		if written += len(o.Data); o.File == IndexFile {
+		written += len(o.Data)
+		if o.File == IndexFile {
 			s.Stats.IndexObjects.Add(1)
 		} else {
 			s.Stats.PayloadObjects.Add(1)

@@ -82,10 +82,10 @@ func CreateSynced(in fsguard.Dir, name string, fill func(fsguard.File) error) er
 	if err != nil {
 		return err
 	}
-	err = fill(f)
-	if err == nil {
-		err = f.Sync()
+	if err := fill(f); err != nil {
+		return errors.Join(err, f.Close())
 	}
+	err = f.Sync()
 	return errors.Join(err, f.Close())
 }
 

@@ -73,12 +73,11 @@ func EncodeFormat(store Token) []byte {
 // DecodeFormat returns the store ID in format.json. Errors are *CorruptError.
 func DecodeFormat(text []byte) (Token, error) {
 	var id identity
-	err := json.Unmarshal(text, &id, strictJSON)
-	if err == nil && !bytes.Equal(text, EncodeFormat(id.Store)) {
-		err = errors.New("not in canonical form")
-	}
-	if err != nil {
+	if err := json.Unmarshal(text, &id, strictJSON); err != nil {
 		return Token{}, diagnose(FormatFile, text, err)
+	}
+	if !bytes.Equal(text, EncodeFormat(id.Store)) {
+		return Token{}, diagnose(FormatFile, text, errors.New("not in canonical form"))
 	}
 	return id.Store, nil
 }
@@ -135,10 +134,11 @@ func parseState(text []byte, r *index.Reader) (*State, error) {
 	case !bytes.HasPrefix(text, StateHead(st)) || st.Revision == 0:
 		return nil, errors.New("the header is not in canonical form")
 	}
-	err := st.Settings.Check()
-	if err == nil {
-		st.Tree, err = index.Open(r, h.Levels, string(buffer))
+	if err := st.Settings.Check(); err != nil {
+		return st, err
 	}
+	tree, err := index.Open(r, h.Levels, string(buffer))
+	st.Tree = tree
 	return st, err
 }
 
@@ -156,7 +156,8 @@ func diagnose(file string, text []byte, cause error) error {
 	}
 	if err := json.Unmarshal(text, &found); err != nil {
 		if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-			e.Offset, e.Reason = syntax.ByteOffset, "invalid JSON: "+syntax.Err.Error()
+			e.Offset = syntax.ByteOffset
+			e.Reason = "invalid JSON: " + syntax.Err.Error()
 		}
 		return e
 	}
@@ -165,11 +166,14 @@ func diagnose(file string, text []byte, cause error) error {
 	case found.Protocol != protocol:
 		e.Reason = fmt.Sprintf("protocol %.64q is not %q", found.Protocol, protocol)
 	case found.Version != version && found.Version != 0:
-		e.Err, e.Reason = queue.ErrVersion, fmt.Sprintf("version %d is not supported; this program reads version %d", found.Version, version)
+		e.Err = queue.ErrVersion
+		e.Reason = fmt.Sprintf("version %d is not supported; this program reads version %d", found.Version, version)
 	case found.Features != nil && !slices.Contains(found.Features, indexFeature):
-		e.Err, e.Reason = queue.ErrVersion, "the store has an earlier layout; drain it with the build that created it, then create a new store"
+		e.Err = queue.ErrVersion
+		e.Reason = "the store has an earlier layout; drain it with the build that created it, then create a new store"
 	case unknown >= 0:
-		e.Err, e.Reason = queue.ErrVersion, fmt.Sprintf("feature %.64q is not supported; use a newer program", found.Features[unknown])
+		e.Err = queue.ErrVersion
+		e.Reason = fmt.Sprintf("feature %.64q is not supported; use a newer program", found.Features[unknown])
 	}
 	return e
 }

@@ -37,10 +37,12 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 		}
 	}()
 	var err error
-	if p.Root, err = OpenRoot(fsys, dir, allowUnsafe, readOnly); err != nil {
+	p.Root, err = OpenRoot(fsys, dir, allowUnsafe, readOnly)
+	if err != nil {
 		return nil, err
 	}
-	if p.Namespace, err = OpenDir(p.Root, NamespaceDir); err != nil {
+	p.Namespace, err = OpenDir(p.Root, NamespaceDir)
+	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, NoStore(p.Root, dir)
 		}
@@ -49,17 +51,20 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 	if err := CheckOwner(p.Namespace, allowUnsafe, readOnly); err != nil {
 		return nil, err
 	}
-	if p.Format, err = OpenFile(p.Namespace.Open, FormatFile); err != nil {
+	p.Format, err = OpenFile(p.Namespace.Open, FormatFile)
+	if err != nil {
 		return nil, err
 	}
 	open := p.Namespace.OpenWrite
 	if readOnly {
 		open = p.Namespace.Open
 	}
-	if p.Lock, err = OpenFile(open, LockFile); err != nil {
+	p.Lock, err = OpenFile(open, LockFile)
+	if err != nil {
 		return nil, err
 	}
-	if p.Objects, err = OpenDir(p.Namespace, ObjectsDir); err != nil {
+	p.Objects, err = OpenDir(p.Namespace, ObjectsDir)
+	if err != nil {
 		return nil, err
 	}
 	for _, x := range []struct {
@@ -96,17 +101,22 @@ func OpenRoot(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (fsguard.
 	if err != nil {
 		return nil, AsUnsafe(err)
 	}
-	space, err := root.Space()
-	if err == nil && space.Network {
-		err = fmt.Errorf("%s is on %s, a network filesystem, where locks and syncs cannot be trusted: %w", dir, space.Type, ErrFilesystem)
-	}
-	if err == nil {
-		err = CheckOwner(root, allowUnsafe, readOnly)
-	}
-	if err != nil {
+	if err := checkRoot(root, dir, allowUnsafe, readOnly); err != nil {
 		return nil, errors.Join(err, root.Close())
 	}
 	return root, nil
+}
+
+// checkRoot refuses a network filesystem and an unsafe owner or mode.
+func checkRoot(root fsguard.Dir, dir string, allowUnsafe, readOnly bool) error {
+	space, err := root.Space()
+	if err != nil {
+		return err
+	}
+	if space.Network {
+		return fmt.Errorf("%s is on %s, a network filesystem, where locks and syncs cannot be trusted: %w", dir, space.Type, ErrFilesystem)
+	}
+	return CheckOwner(root, allowUnsafe, readOnly)
 }
 
 // CheckOwner refuses a directory that others may write and, unless readOnly is

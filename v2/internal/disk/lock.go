@@ -87,7 +87,8 @@ func (t *Lock) readOwner() error {
 		return &CorruptError{File: LockFile, Offset: RecordSize, Reason: "longer than 512 bytes, so Holdfast did not write it"}
 	}
 	owner, blank := DecodeOwner(buf[:n])
-	t.Found, t.Stale = owner, !blank
+	t.Found = owner
+	t.Stale = !blank
 	return nil
 }
 

@@ -56,7 +56,8 @@ func (p *PayloadReader) Open(object Token) (damage string, err error) {
 	case err != nil:
 		return "", err
 	}
-	p.Name, p.File = object, file
+	p.Name = object
+	p.File = file
 	return "", nil
 }
 
@@ -126,7 +127,8 @@ type Unsynced struct {
 // WriteObject creates an object. It is durable only after the caller has synced
 // its file, its directory and objects/.
 func WriteObject(objects fsguard.Dir, o Object) (u Unsynced, err error) {
-	if u, err = CreateObject(objects, o.Name, o.File); err != nil {
+	u, err = CreateObject(objects, o.Name, o.File)
+	if err != nil {
 		return u, err
 	}
 	_, err = u.File.WriteAt(o.Data, 0)
@@ -138,7 +140,8 @@ func CreateObject(objects fsguard.Dir, name Token, file string) (u Unsynced, err
 	if err := objects.Mkdir(name.String()); err != nil {
 		return u, err
 	}
-	if u.Dir, err = objects.OpenDir(name.String()); err != nil {
+	u.Dir, err = objects.OpenDir(name.String())
+	if err != nil {
 		return u, err
 	}
 	u.File, err = u.Dir.Create(file)

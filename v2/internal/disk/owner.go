@@ -60,7 +60,8 @@ func cutText(s string, limit int) string {
 		case r == '"' || r == '\\':
 			size = 2
 		}
-		if limit -= size; limit < 0 {
+		limit -= size
+		if limit < 0 {
 			return s[:i]
 		}
 	}

@@ -46,7 +46,8 @@ func PackPayloads(tree *index.Tree, rand io.Reader) (objects []Object, err error
 	slices.SortFunc(refs, func(a, b core.Ref) int { return cmp.Or(cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Seq, b.Seq)) })
 
 	var groups [][]*core.Payload
-	shared, size := 0, int64(MaxBatchObject) // the group being filled; none yet
+	shared := 0                   // index of the group being filled
+	size := int64(MaxBatchObject) // its size; the first small payload starts a new one
 	for _, ref := range refs {
 		p := ref.Payload
 		if p.Size > SmallPayload {
@@ -54,9 +55,12 @@ func PackPayloads(tree *index.Tree, rand io.Reader) (objects []Object, err error
 			continue
 		}
 		if size+p.Size+2 > MaxBatchObject {
-			shared, size, groups = len(groups), 0, append(groups, nil)
+			shared = len(groups)
+			size = 0
+			groups = append(groups, nil)
 		}
-		groups[shared], size = append(groups[shared], p), size+p.Size+1
+		groups[shared] = append(groups[shared], p)
+		size += p.Size + 1
 	}
 	for _, group := range groups {
 		name, err := NewToken(rand)
@@ -74,7 +78,8 @@ func joinPayloads(name string, group []*core.Payload) []byte {
 	if len(group) > 1 {
 		size := int64(1)
 		for _, p := range group {
-			p.Offset, size = size, size+p.Size+1
+			p.Offset = size
+			size += p.Size + 1
 		}
 		data = make([]byte, 0, size)
 		for i, p := range group {
@@ -83,7 +88,9 @@ func joinPayloads(name string, group []*core.Payload) []byte {
 		data = append(data, ']')
 	}
 	for _, p := range group {
-		p.Object, p.Sum, p.Data = name, Checksum(p.Data), nil
+		p.Object = name
+		p.Sum = Checksum(p.Data)
+		p.Data = nil
 	}
 	return data
 }

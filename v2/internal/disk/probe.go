@@ -45,7 +45,8 @@ func ProbeLock(ctx context.Context, p *Handles, patience time.Duration) (LockSta
 	// Count the pauses, not the time, in case this process is suspended itself.
 	for pause := 100 * time.Microsecond; patience > 0; pause = min(2*pause, maxProbePause) {
 		if !turnstile {
-			if turnstile, err = p.Format.TryLock(fsguard.Exclusive); err != nil {
+			turnstile, err = p.Format.TryLock(fsguard.Exclusive)
+			if err != nil {
 				return LockState{}, LockError(err)
 			}
 		}
@@ -86,7 +87,8 @@ func findBlocker(p *Handles, turnstile bool) (LockState, error) {
 // tryLock takes and releases the transfer lock, ignoring the turnstile. It
 // returns the record that it found there, or nil.
 func tryLock(p *Handles, mode fsguard.LockMode) (free bool, dead *Owner, err error) {
-	if free, err = p.Lock.TryLock(mode); err != nil || !free {
+	free, err = p.Lock.TryLock(mode)
+	if err != nil || !free {
 		return false, nil, LockError(err)
 	}
 	l, err := newLock(p, mode)

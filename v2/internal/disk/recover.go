@@ -23,7 +23,8 @@ func (s *Session) LeftRecord(o Owner) bool {
 // would prove nothing, because it can succeed after a failure without writing.
 // On an error the lock stays stale.
 func (s *Session) Recover(l *Lock) (temps int, err error) {
-	h, st := l.Handles, s.Cached.State
+	h := l.Handles
+	st := s.Cached.State
 	namespace, err := h.Namespace.OpenDir(".") // no fsync has failed on this descriptor
 	if err != nil {
 		return 0, err
@@ -52,12 +53,16 @@ func (s *Session) Recover(l *Lock) (temps int, err error) {
 		if !IsFull(err) {
 			return 0, fmt.Errorf("recovering: %w", err)
 		}
-		if l.ReserveUsed = true; !ReleaseReserve(h, 0) && !ReleaseInodes(h) {
+		l.ReserveUsed = true
+		if !ReleaseReserve(h, 0) && !ReleaseInodes(h) {
 			return 0, &RecoverySpaceError{Bytes: int64(len(s.text)), Err: AsFull(err)}
 		}
 	}
-	l.Stale, l.Written = false, true // Unlock now blanks the dead owner's record
-	s.uncertain, s.unblanked = "", nil
+	// Unlock now blanks the dead owner's record.
+	l.Stale = false
+	l.Written = true
+	s.uncertain = ""
+	s.unblanked = nil
 	return temps, nil
 }
 

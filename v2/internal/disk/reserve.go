@@ -229,7 +229,8 @@ func resizeReserve(p *Handles, each int64) error {
 	var openErr error
 	for _, name := range slices.Backward(ReserveNames[:]) {
 		var file fsguard.File
-		if file, openErr = openReserveFile(p, name, each); openErr != nil {
+		file, openErr = openReserveFile(p, name, each)
+		if openErr != nil {
 			break
 		}
 		defer file.Close() // holds no data
@@ -301,11 +302,14 @@ func reserveHolds(p *Handles, size int64) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	if err == nil {
-		err = CheckPlain(ReserveFile, info)
+	if err != nil {
+		return false, err
 	}
-	if err != nil || info.Size >= size {
-		return err == nil, err
+	if err := CheckPlain(ReserveFile, info); err != nil {
+		return false, err
+	}
+	if info.Size >= size {
+		return true, nil
 	}
 	file, err := OpenFile(p.Namespace.Open, ReserveFile)
 	if err != nil {

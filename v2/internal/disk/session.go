@@ -67,7 +67,8 @@ func identitiesOf(h *Handles) identities { return identities{h.RootID, h.Namespa
 // Open validates the store and reads its state, without taking the lock. After
 // an error the caller must Close.
 func (s *Session) Open() (err error) {
-	if s.Handles, err = OpenHandles(s.FS, s.Dir, s.AllowUnsafe, s.ReadOnly); err != nil {
+	s.Handles, err = OpenHandles(s.FS, s.Dir, s.AllowUnsafe, s.ReadOnly)
+	if err != nil {
 		return err
 	}
 	h := s.Handles
@@ -86,7 +87,8 @@ func (s *Session) Open() (err error) {
 		return LockError(err)
 	}
 	s.Stats.Parses.Add(1)
-	if s.Cached, err = ReadUnlocked(h, s.reader); err != nil || s.ReadOnly {
+	s.Cached, err = ReadUnlocked(h, s.reader)
+	if err != nil || s.ReadOnly {
 		return err
 	}
 	// The root never changes, so a failure here cannot hide another writer's.
@@ -132,24 +134,29 @@ func (s *Session) dropCache() {
 // waiting.
 func (s *Session) Lock(exclusive, wait bool) (l *Lock, err error) {
 	if s.Handles == nil {
-		if s.Handles, err = s.Reopen(s.ReadOnly); err != nil {
+		s.Handles, err = s.Reopen(s.ReadOnly)
+		if err != nil {
 			return nil, err
 		}
 	}
-	mode, acquire := fsguard.Shared, TryAcquire
+	mode := fsguard.Shared
+	acquire := TryAcquire
 	if exclusive {
 		mode = fsguard.Exclusive
 	}
 	if wait {
 		acquire = Acquire
 	}
-	if l, err = acquire(s.Handles, mode); err != nil {
+	l, err = acquire(s.Handles, mode)
+	if err != nil {
 		s.Close()
 		return nil, err
 	}
 	if l != nil && l.Found.Token != "" && slices.Contains(s.unblanked, l.Found.Token) {
 		// That commit was ours and finished. Only blanking its record failed.
-		l.Stale, l.Owner, l.Written = false, l.Found, exclusive
+		l.Stale = false
+		l.Owner = l.Found
+		l.Written = exclusive
 	}
 	return l, nil
 }
@@ -172,7 +179,8 @@ func (s *Session) Unlock(l *Lock) {
 	if s.Cached != nil {
 		s.Cached.Close() // before the next owner replaces it and needs its space
 	}
-	if l.Release(); l.Handles.Poisoned {
+	l.Release()
+	if l.Handles.Poisoned {
 		s.Close()
 	}
 }
@@ -187,16 +195,7 @@ func (s *Session) Current(l *Lock) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	earlier := s.Cached
-	same, err := earlier.Matches(file)
-	if err == nil && !same {
-		s.dropCache()
-		s.Stats.Parses.Add(1)
-		if s.Cached, err = ReadState(l.Handles, file, s.reader); err == nil && earlier != nil {
-			s.Cached.State.Tree.Inherit(earlier.State.Tree)
-		}
-	}
-	if err != nil {
+	if err := s.refresh(l.Handles, file); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	s.Cached.Close()
@@ -209,6 +208,26 @@ func (s *Session) Current(l *Lock) (*State, error) {
 	if st.Revision < s.seen.Revision || st.Revision == s.seen.Revision && st.Commit != s.seen.Commit {
 		return nil, fmt.Errorf("%s went back from revision %d to %d: %w", StateFile, s.seen.Revision, st.Revision, queue.ErrReplaced)
 	}
-	s.seen, s.uncertain = Outcome{st.Commit, st.Revision}, ""
+	s.seen = Outcome{st.Commit, st.Revision}
+	s.uncertain = ""
 	return st, nil
+}
+
+// refresh parses file, the current state.json, unless it is the cached one.
+func (s *Session) refresh(h *Handles, file fsguard.File) error {
+	earlier := s.Cached
+	same, err := earlier.Matches(file)
+	if err != nil || same {
+		return err
+	}
+	s.dropCache()
+	s.Stats.Parses.Add(1)
+	s.Cached, err = ReadState(h, file, s.reader)
+	if err != nil {
+		return err
+	}
+	if earlier != nil {
+		s.Cached.State.Tree.Inherit(earlier.State.Tree)
+	}
+	return nil
 }

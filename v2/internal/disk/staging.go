@@ -37,7 +37,8 @@ func (w *staging) write(objects []Object, state []byte) (err error) {
 		if !errors.Is(err, fs.ErrExist) { // otherwise it is not ours to remove
 			w.created = append(w.created, o)
 		}
-		if w.open = append(w.open, u); err != nil {
+		w.open = append(w.open, u)
+		if err != nil {
 			return err
 		}
 		w.dirty = append(w.dirty, u.File, u.Dir)
@@ -45,7 +46,8 @@ func (w *staging) write(objects []Object, state []byte) (err error) {
 	if len(objects) > 0 {
 		w.dirty = append(w.dirty, w.handles.Objects)
 	}
-	if w.state, err = w.handles.Namespace.Create(w.temp); err != nil {
+	w.state, err = w.handles.Namespace.Create(w.temp)
+	if err != nil {
 		return err
 	}
 	w.dirty = append(w.dirty, w.state)
@@ -59,7 +61,8 @@ func (w *staging) sync() error {
 		w.handles.Poisoned = true
 		return SyncError(err)
 	}
-	w.syncs, w.dirty = w.syncs+len(w.dirty), nil
+	w.syncs += len(w.dirty)
+	w.dirty = nil
 	return nil
 }
 
@@ -68,7 +71,8 @@ func (w *staging) close() {
 	for _, u := range w.open {
 		u.Close()
 	}
-	w.state, w.open = nil, nil
+	w.state = nil
+	w.open = nil
 }
 
 // remove deletes the files of a commit that failed before its rename. Whatever

@@ -41,7 +41,9 @@ const MaxResolved = 64
 // Next returns a copy of st for the following revision.
 func (st *State) Next(commit Token) *State {
 	next := *st
-	next.Commit, next.Revision, next.Tree = commit, st.Revision+1, st.Tree.Clone()
+	next.Commit = commit
+	next.Revision = st.Revision + 1
+	next.Tree = st.Tree.Clone()
 	return &next
 }
 

@@ -29,7 +29,9 @@ func (c *collector) compact(ctx context.Context) error {
 	// Other writers may refill a level as fast as it is emptied, so limit the
 	// steps per level. An undisturbed compaction needs at most one step for
 	// each segment of the two levels.
-	level, steps, limit := 0, 0, 0
+	level := 0
+	steps := 0
+	limit := 0
 	for flush := true; ; flush = false {
 		depth, err := c.compactStep(ctx, flush, level)
 		if err != nil || depth < 0 {
@@ -42,10 +44,13 @@ func (c *collector) compact(ctx context.Context) error {
 		if flush {
 			limit = 4 * len(c.segments)
 		}
-		if steps++; depth > level {
-			level, steps = depth, 0
+		steps++
+		if depth > level {
+			level = depth
+			steps = 0
 		} else if steps > limit {
-			level, steps = level+1, 0
+			level++
+			steps = 0
 		}
 	}
 }
@@ -53,12 +58,15 @@ func (c *collector) compact(ctx context.Context) error {
 // compactStep commits one call of Tree.Compact. If that does not fit, it tries
 // a step that needs fewer blocks, and then one that needs fewer inodes.
 func (c *collector) compactStep(ctx context.Context, flush bool, level int) (depth int, err error) {
-	usual, fewBlocks, fewInodes := c.Index, c.Index, c.Index
+	usual := c.Index
+	fewBlocks := c.Index
+	fewInodes := c.Index
 	if c.plan.lowSpace {
 		usual.StepSegments = min(usual.StepSegments, 3)
 	}
 	fewBlocks.StepSegments = 1
-	fewInodes.StepSegments, fewInodes.SegmentBytes = 1, 16*c.Index.SegmentBytes
+	fewInodes.StepSegments = 1
+	fewInodes.SegmentBytes = 16 * c.Index.SegmentBytes
 	for _, cfg := range []index.Config{usual, fewBlocks, fewInodes} {
 		// Compaction changes no record, so no space limit applies to it.
 		err = c.store.Commit(ctx, core.Read, func(s *Step) (err error) {

@@ -33,7 +33,8 @@ func (c *collector) mark(s Snapshot) (err error) {
 	if errs := s.Tree.Check(); errs != nil {
 		return errs[0]
 	}
-	if c.segments, err = s.Tree.Objects(); err != nil {
+	c.segments, err = s.Tree.Objects()
+	if err != nil {
 		return err
 	}
 	c.plan = plan{lowSpace: s.LowSpace}
@@ -66,7 +67,11 @@ func (c *collector) mark(s Snapshot) (err error) {
 // cannot be measured counts as empty; sweep or Verify reports it.
 func (c *collector) classify(s Snapshot, payloads map[string]*payloadObject) {
 	r := c.report
-	r.LiveBytes, r.ReclaimableBytes, r.ReserveBytes, r.LiveObjects, r.Examined = 0, 0, 0, 0, 0
+	r.LiveBytes = 0
+	r.ReclaimableBytes = 0
+	r.ReserveBytes = 0
+	r.LiveObjects = 0
+	r.Examined = 0
 	addGarbage := func(g garbage) {
 		c.plan.garbage = append(c.plan.garbage, g)
 		r.ReclaimableBytes += g.allocated

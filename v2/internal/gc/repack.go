@@ -57,7 +57,8 @@ func (c *collector) planRepack(tx *core.Tx, payloads map[string]*payloadObject) 
 			gain += o.allocated - o.live
 			overhead = max(overhead, o.allocated-o.size+int64(o.messages)+1)
 		}
-		gain, rest = gain-overhead, rest[n:]
+		gain -= overhead
+		rest = rest[n:]
 	}
 	if gain < c.minGain() {
 		return 0
@@ -73,9 +74,11 @@ func (c *collector) planRepack(tx *core.Tx, payloads map[string]*payloadObject) 
 
 // stepLength returns how many objects of list the next step takes.
 func stepLength(list []*payloadObject, limit int) int {
-	bytes, messages := int64(0), 0
+	bytes := int64(0)
+	messages := 0
 	for i, o := range list {
-		bytes, messages = bytes+o.live, messages+o.messages
+		bytes += o.live
+		messages += o.messages
 		if i > 0 && (i >= limit || bytes > stepBytes || messages > stepMessages) {
 			return i
 		}
@@ -89,15 +92,16 @@ func (c *collector) repack(ctx context.Context) error {
 		var moves []move
 		err := c.retryIfFull(ctx, func() (err error) {
 			for n := stepLength(list, c.StepEntries); ; n /= 2 {
-				if moves, err = c.repackStep(ctx, list[:n]); !isFull(err) || n == 1 {
+				moves, err = c.repackStep(ctx, list[:n])
+				if !isFull(err) || n == 1 {
 					return err
 				}
 			}
 		})
-		if err == nil {
-			err = c.finishMoves(ctx, moves)
-		}
 		if err != nil {
+			return err
+		}
+		if err := c.finishMoves(ctx, moves); err != nil {
 			return err
 		}
 		list = list[len(moves):]
@@ -123,7 +127,8 @@ func (c *collector) repackStep(ctx context.Context, objects []*payloadObject) (m
 			m := move{payloadObject: o}
 			read := func(p *core.Payload) ([]byte, error) {
 				data, damage, err := s.Tx.ReadPayload(p)
-				if m.readErr = err; damage != "" {
+				m.readErr = err
+				if damage != "" {
 					m.readErr = errDamaged
 				}
 				return data, m.readErr

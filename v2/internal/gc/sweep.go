@@ -145,23 +145,37 @@ func (c *collector) openObject(objects fsguard.Dir, name string) (_ fsguard.Dir,
 	if err != nil {
 		return nil, nil, u, err
 	}
-	info, err := dir.Info()
-	if u.allocated = info.Allocated; err == nil {
-		files, err = dir.ReadDir()
-	}
-	for i := 0; i < len(files) && err == nil; i++ {
-		info, err = dir.Lstat(files[i])
-		if err == nil && (!info.Plain() || !slices.Contains(c.ObjectFiles, files[i])) {
-			err = fsguard.ErrNotPlain
-		}
-		u.size += info.Size
-		u.allocated += info.Allocated
-	}
+	files, u, err = c.measure(dir)
 	if err != nil {
 		_ = dir.Close() // read-only
 		return nil, nil, usage{}, err
 	}
 	return dir, files, u, nil
+}
+
+// measure lists the files of an object and adds up their sizes.
+func (c *collector) measure(dir fsguard.Dir) ([]string, usage, error) {
+	info, err := dir.Info()
+	if err != nil {
+		return nil, usage{}, err
+	}
+	files, err := dir.ReadDir()
+	if err != nil {
+		return nil, usage{}, err
+	}
+	u := usage{allocated: info.Allocated}
+	for _, name := range files {
+		info, err := dir.Lstat(name)
+		if err != nil {
+			return nil, usage{}, err
+		}
+		if !info.Plain() || !slices.Contains(c.ObjectFiles, name) {
+			return nil, usage{}, fsguard.ErrNotPlain
+		}
+		u.size += info.Size
+		u.allocated += info.Allocated
+	}
+	return files, u, nil
 }
 
 func (c *collector) objectPath(name string) string { return c.ObjectsDir + "/" + name }

@@ -92,15 +92,17 @@ func (t *Tree) Compact(cfg Config, name NameFunc, flush bool, from int) (objects
 	}
 	switch {
 	case flush && t.buffer.Len() > 0:
-		depth, err = 0, c.flush()
+		depth = 0
+		err = c.flush()
 	case depth < len(c.levels)-1:
 		err = c.step(depth)
 	default:
 		return nil, -1, nil
 	}
-	if err == nil {
-		objects, err = c.finish()
+	if err != nil {
+		return nil, depth, err
 	}
+	objects, err = c.finish()
 	return objects, depth, err
 }
 
@@ -122,10 +124,13 @@ func (t *Tree) newCompaction(cfg Config, name NameFunc) *compaction {
 
 // fullestLevel returns the level that most exceeds its size limit, or -1.
 func (c *compaction) fullestLevel() int {
-	fullest, worst, limit := -1, 1.0, float64(c.SegmentBytes)/2
+	fullest := -1
+	worst := 1.0
+	limit := float64(c.SegmentBytes) / 2
 	for depth, l := range c.levels {
 		if ratio := float64(l.Bytes) / limit; ratio > worst {
-			fullest, worst = depth, ratio
+			fullest = depth
+			worst = ratio
 		}
 		limit *= float64(c.Fanout)
 	}
@@ -182,7 +187,8 @@ func (c *compaction) step(depth int) error {
 	from := after(c.levels[depth].Cursor)
 	i := findSegment(upper, from)
 	if i == len(upper) {
-		from, i = "", 0
+		from = ""
+		i = 0
 	}
 	s := upper[i]
 	c.levels[depth].Cursor = strings.Clone(s.Last)
@@ -199,10 +205,12 @@ func (c *compaction) step(depth int) error {
 		// far apart, so moving them would use up the step without advancing.
 		behind, _ := slices.BinarySearchFunc(entries, from, compareKey)
 		var rest []entry
-		if lower, rest, err = c.mergeInto(lower, entries[behind:], c.StepSegments); err != nil {
+		lower, rest, err = c.mergeInto(lower, entries[behind:], c.StepSegments)
+		if err != nil {
 			return err
 		}
-		if remainder, err = c.write(slices.Concat(entries[:behind], rest)); err != nil {
+		remainder, err = c.write(slices.Concat(entries[:behind], rest))
+		if err != nil {
 			return err
 		}
 		c.levels[depth].Cursor = strings.Clone(entries[len(entries)-len(rest)-1].key)
@@ -230,20 +238,23 @@ func (c *compaction) mergeInto(level []Segment, entries []entry, limit int) (out
 		}
 		// Also rewrite a small neighbour, so that small segments do not pile up.
 		beforeRewrite := len(entries) > 0 && (i+2 >= len(level) || entries[0].key < level[i+2].First)
-		if limit > 0 && (n > 0 || c.small(s) && (len(merged) > 0 || beforeRewrite && limit > 1)) {
+		absorb := c.small(s) && (len(merged) > 0 || beforeRewrite && limit > 1)
+		if limit > 0 && (n > 0 || absorb) {
 			older, err := c.consume(s)
 			if err != nil {
 				return nil, nil, err
 			}
 			merged = merge(merged, entries[:n], older)
-			entries, limit = entries[n:], limit-1
+			entries = entries[n:]
+			limit--
 			continue
 		}
 		written, err := c.write(merged)
 		if err != nil {
 			return nil, nil, err
 		}
-		out, merged = append(append(out, written...), s), nil
+		out = append(append(out, written...), s)
+		merged = nil
 	}
 	written, err := c.write(merged)
 	return append(out, written...), entries, err
@@ -274,7 +285,8 @@ func (c *compaction) write(entries []entry) (segments []Segment, err error) {
 		s := Segment{Object: name, First: entries[0].key, Last: entries[n-1].key, Totals: Totals{Bytes: int64(size), Entries: n}}
 		c.created[name] = entries[:n]
 		c.written += size
-		segments, entries = append(segments, s), entries[n:]
+		segments = append(segments, s)
+		entries = entries[n:]
 	}
 	return segments, nil
 }
@@ -305,7 +317,8 @@ func (c *compaction) finish() (objects []Object, err error) {
 			data := mustMarshal(l.Segments)
 			objects = append(objects, Object{name, data})
 			r.manifests.add(name, Extent{Size: int64(len(data))}, l.Segments)
-			l.Segments, l.Manifest = nil, &Manifest{name, extentOf(data, 0)}
+			l.Segments = nil
+			l.Manifest = &Manifest{name, extentOf(data, 0)}
 		}
 	}
 	if c.flushed {

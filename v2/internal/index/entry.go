@@ -35,7 +35,8 @@ func compareKey(e entry, key string) int { return strings.Compare(e.key, key) }
 
 // appendLine appends e's line. The last line of an array has no comma.
 func (e entry) appendLine(b []byte, last bool) []byte {
-	if b = append(b, e.line...); e.line == "" {
+	b = append(b, e.line...)
+	if e.line == "" {
 		b, _ = jsontext.AppendQuote(append(b, '['), e.key) // fails only for invalid UTF-8, which Set refuses
 		b = strconv.AppendInt(append(b, ','), int64(e.delta), 10)
 		b = append(append(append(b, ','), e.value...), ']')
@@ -73,16 +74,19 @@ func parseLine(line string) (e entry, err error) {
 	if !strings.HasPrefix(line, `["`) || !strings.HasSuffix(line, "]") {
 		return e, errLine
 	}
-	end, escaped := 2, false
+	end := 2
+	escaped := false
 	for ; end < len(line) && line[end] != '"'; end++ {
 		if line[end] == '\\' {
-			end, escaped = end+1, true
+			end++
+			escaped = true
 		}
 	}
 	if end >= len(line) || line[end+1] != ',' {
 		return e, errLine
 	}
-	if e.key = line[2:end]; escaped {
+	e.key = line[2:end]
+	if escaped {
 		key, err := jsontext.AppendUnquote(make([]byte, 0, 128), line[1:end+1])
 		if err != nil {
 			return e, err
@@ -90,9 +94,13 @@ func parseLine(line string) (e entry, err error) {
 		e.key = string(key)
 	}
 	delta, value, _ := strings.Cut(line[end+2:len(line)-1], ",")
-	e.value, e.line = value, line
+	e.value = value
+	e.line = line
 	e.delta, err = strconv.Atoi(delta)
-	if err != nil || e.key == "" || value == "" || e.delta < -1 || e.delta > 1 || e.deleted() != (e.delta < 0) {
+	if err != nil || e.key == "" || value == "" {
+		return e, errLine
+	}
+	if e.delta < -1 || e.delta > 1 || e.deleted() != (e.delta < 0) {
 		return e, errLine
 	}
 	return e, nil
@@ -103,10 +111,13 @@ func merge(out, newer, older []entry) []entry {
 	out = slices.Grow(out, len(newer)+len(older))
 	for _, e := range newer {
 		for len(older) > 0 && older[0].key < e.key {
-			out, older = append(out, older[0]), older[1:]
+			out = append(out, older[0])
+			older = older[1:]
 		}
 		if len(older) > 0 && older[0].key == e.key {
-			e.delta, e.line, older = e.delta+older[0].delta, "", older[1:]
+			e.delta += older[0].delta
+			e.line = ""
+			older = older[1:]
 		}
 		if !e.deleted() || e.delta != 0 {
 			out = append(out, e)

@@ -85,10 +85,11 @@ func (c cache[T]) get(read ReadFunc, object string, x Extent) ([]T, error) {
 		return list, nil
 	}
 	list, err := c.load(read, object, x)
-	if err == nil {
-		c.add(object, x, list)
+	if err != nil {
+		return nil, err
 	}
-	return list, err
+	c.add(object, x, list)
+	return list, nil
 }
 
 // load reads, verifies and parses an extent without using the cache.
@@ -154,7 +155,8 @@ func (r *Reader) readSegment(s Segment) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, live := make([]entry, 0, max(0, min(s.Entries, len(data)))), 0
+	all := make([]entry, 0, max(0, min(s.Entries, len(data))))
+	live := 0
 	for _, b := range blocks {
 		entries, err := r.blocks.load(fromData, s.Object, b.Extent)
 		if err != nil {
@@ -163,15 +165,29 @@ func (r *Reader) readSegment(s Segment) ([]entry, error) {
 		if b.Before != live || b.Last != entries[len(entries)-1].key || len(all) > 0 && all[len(all)-1].key >= entries[0].key {
 			return nil, &CorruptError{s.Object, b.Offset, "block does not match the block list"}
 		}
-		all, live = append(all, entries...), live+sumDeltas(entries)
+		all = append(all, entries...)
+		live += sumDeltas(entries)
 	}
-	if covered+int64(len(segmentPrefix+segmentMiddle+segmentSuffix)) != s.Bytes ||
-		!bytes.HasPrefix(data, []byte(segmentPrefix)) || !bytes.HasSuffix(data, []byte(segmentSuffix)) ||
-		!bytes.HasSuffix(data[:s.Blocks.Offset], []byte(segmentMiddle)) ||
-		s.First != all[0].key || s.Last != all[len(all)-1].key || s.Entries != len(all) || s.Live != live {
+	if !framed(data, s, covered) || !describes(s, all, live) {
 		return nil, &CorruptError{s.Object, -1, "segment does not match its reference"}
 	}
 	return all, nil
+}
+
+// framed reports whether data is the fixed text of a segment around covered bytes
+// of blocks.
+func framed(data []byte, s Segment, covered int64) bool {
+	if covered+int64(len(segmentPrefix+segmentMiddle+segmentSuffix)) != s.Bytes {
+		return false
+	}
+	return bytes.HasPrefix(data, []byte(segmentPrefix)) &&
+		bytes.HasSuffix(data, []byte(segmentSuffix)) &&
+		bytes.HasSuffix(data[:s.Blocks.Offset], []byte(segmentMiddle))
+}
+
+// describes reports whether the bounds and counts in s are those of entries.
+func describes(s Segment, entries []entry, live int) bool {
+	return s.First == entries[0].key && s.Last == entries[len(entries)-1].key && s.Entries == len(entries) && s.Live == live
 }
 
 func sumDeltas(entries []entry) (sum int) {

@@ -86,20 +86,25 @@ func encodeSegment(name string, entries []entry, blockBytes int) (Segment, []byt
 	s := Segment{Object: name, First: strings.Clone(entries[0].key), Last: strings.Clone(entries[len(entries)-1].key)}
 	data := append(make([]byte, 0, sizeOf(entries)*17/16+256), segmentPrefix...)
 	var blocks []block
-	start, before, first := len(data), 0, 0
+	start := len(data)
+	before := 0
+	first := 0
 	for i, e := range entries {
 		last := i == len(entries)-1
 		data = e.appendLine(data, last)
 		s.Live += e.delta
 		if last || len(data)-start >= blockBytes {
 			blocks = append(blocks, block{e.key, before, newFilter(entries[first : i+1]), extentOf(data, start)})
-			start, before, first = len(data), s.Live, i+1
+			start = len(data)
+			before = s.Live
+			first = i + 1
 		}
 	}
 	data = append(append(data, segmentMiddle...), mustMarshal(blocks)...)
 	s.Blocks = extentOf(data, start+len(segmentMiddle))
 	data = append(data, segmentSuffix...)
-	s.Bytes, s.Entries = int64(len(data)), len(entries)
+	s.Bytes = int64(len(data))
+	s.Entries = len(entries)
 	return s, data
 }
 

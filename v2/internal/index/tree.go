@@ -70,7 +70,8 @@ func (t *Tree) Inherit(earlier *Tree) {
 func (t *Tree) Clone() *Tree {
 	clone := &Tree{buffer: t.buffer.Copy(), version: t.version, commits: t.commits}
 	if len(t.undo) == 0 {
-		clone.undo, t.undo = t.undo, nil // reuse its memory
+		clone.undo = t.undo // reuse its memory
+		t.undo = nil
 	}
 	return clone
 }
@@ -156,28 +157,39 @@ func (t *Tree) Scan(from, to string, yield func(key string, value any) bool) err
 	start := max(from, t.gaps[from])
 	stored := cursor{v: t.version, from: start, to: to}
 	next, err := stored.next()
-	more, found, tombstones := true, false, 0
+	more := true
+	found := false
+	tombstones := 0
 	// yieldStored yields the stored records before limit.
 	yieldStored := func(limit string) {
 		for more && err == nil && next.key != "" && next.key < limit {
 			var value any
-			if value, err = t.decode(next); err != nil {
+			value, err = t.decode(next)
+			if err != nil {
 				return
 			}
-			if more, found = yield(next.key, value), true; more {
+			more = yield(next.key, value)
+			found = true
+			if more {
 				next, err = stored.next()
 			}
 		}
 	}
 	t.buffer.Ascend(start, func(key string, b *buffered) bool {
-		if yieldStored(key); !more || err != nil || key >= to {
+		yieldStored(key)
+		if !more || err != nil || key >= to {
 			return false
 		}
 		var value any
-		if value, err = t.valueOf(b); value != nil {
-			more, found = yield(key, value), true
-		} else if tombstones++; !found && tombstones%maxTombstones == 0 {
-			t.gaps.add(from, key)
+		value, err = t.valueOf(b)
+		if value != nil {
+			more = yield(key, value)
+			found = true
+		} else {
+			tombstones++
+			if !found && tombstones%maxTombstones == 0 {
+				t.gaps.add(from, key)
+			}
 		}
 		if more && err == nil && next.key == key {
 			next, err = stored.next()
@@ -210,7 +222,10 @@ func (t *Tree) Count(from, to string) (int, error) {
 func (t *Tree) Changed() iter.Seq2[string, any] {
 	return func(yield func(string, any) bool) {
 		t.buffer.Scan(func(key string, b *buffered) bool {
-			return b.value != "" || b.decoded == nil || yield(key, b.decoded)
+			if b.value != "" || b.decoded == nil {
+				return true
+			}
+			return yield(key, b.decoded)
 		})
 	}
 }

@@ -81,7 +81,8 @@ func (v *version) seek(r run, from, to string) (p position, err error) {
 	if i == len(entries) {
 		return p, &CorruptError{s.Object, p.blocks[0].Offset, "block ends before its last key"}
 	}
-	p.skipped, p.entries = entries[:i], entries[i:]
+	p.skipped = entries[:i]
+	p.entries = entries[i:]
 	return p, nil
 }
 
@@ -121,7 +122,8 @@ func (v *version) rank(key string) (n int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if n += r.before[p.segment]; p.blocks != nil {
+		n += r.before[p.segment]
+		if p.blocks != nil {
 			n += p.blocks[0].Before + sumDeltas(p.skipped)
 		}
 	}
@@ -142,7 +144,8 @@ const (
 
 // next returns the next live entry. Its key is empty at the end.
 func (c *cursor) next() (located, error) {
-	start, first := c.from, c.positions == nil
+	start := c.from
+	first := c.positions == nil
 	if first {
 		c.from = max(c.from, c.v.skips[start])
 	}
@@ -158,7 +161,8 @@ func (c *cursor) next() (located, error) {
 			return e, nil
 		}
 		if dead%maxTombstones == maxTombstones-1 {
-			if c.from, err = c.v.skip(c.v.runs[oldest], after(e.key), c.to); err != nil {
+			c.from, err = c.v.skip(c.v.runs[oldest], after(e.key), c.to)
+			if err != nil {
 				return e, err
 			}
 			c.positions = nil
@@ -182,7 +186,8 @@ func (c *cursor) step() (e located, oldest int, err error) {
 		}
 		c.positions = make([]position, len(c.v.runs))
 		for i, r := range c.v.runs {
-			if c.positions[i], err = c.v.seek(r, c.from, c.to); err != nil {
+			c.positions[i], err = c.v.seek(r, c.from, c.to)
+			if err != nil {
 				return e, 0, err
 			}
 		}
@@ -200,8 +205,10 @@ func (c *cursor) step() (e located, oldest int, err error) {
 			continue
 		}
 		oldest = i
-		if p.entries = p.entries[1:]; len(p.entries) == 0 {
-			if *p, err = c.v.seek(c.v.runs[i], after(e.key), c.to); err != nil {
+		p.entries = p.entries[1:]
+		if len(p.entries) == 0 {
+			*p, err = c.v.seek(c.v.runs[i], after(e.key), c.to)
+			if err != nil {
 				return e, 0, err
 			}
 		}
@@ -220,7 +227,8 @@ func (v *version) skip(r run, from, to string) (string, error) {
 			return false
 		}
 		var n int
-		if n, err = v.rank(after(last)); err != nil || n != base {
+		n, err = v.rank(after(last))
+		if err != nil || n != base {
 			return false
 		}
 		from = max(from, after(last))

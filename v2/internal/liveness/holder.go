@@ -51,17 +51,19 @@ func (r *Registry) Get(key Key) *Holder {
 // Create creates and registers the holder for a store that has none.
 func (r *Registry) Create(key Key, p *disk.Handles, rand io.Reader) (*Holder, error) {
 	h, err := create(p, rand)
-	if err == nil {
-		r.holders.Store(key, h)
+	if err != nil {
+		return nil, err
 	}
-	return h, err
+	r.holders.Store(key, h)
+	return h, nil
 }
 
 // CloseAll releases every holder. Tests use it to simulate a process's death.
 func (r *Registry) CloseAll() {
 	for key, value := range r.holders.Range {
 		h := value.(*Holder)
-		_, _ = h.File.Close(), h.space.Close() // neither holds data
+		_ = h.File.Close() // neither holds data
+		_ = h.space.Close()
 		r.holders.Delete(key)
 	}
 }
@@ -84,15 +86,20 @@ func create(p *disk.Handles, rand io.Reader) (*Holder, error) {
 	if errors.Is(err, fs.ErrExist) { // not ours to remove
 		return nil, errors.Join(err, space.Close())
 	}
-	if err == nil {
-		if err = lockHolder(file); err == nil {
-			return &Holder{name, file, space}, nil
-		}
-		_ = file.Close() // nothing was written to it
+	discard := func() {
+		_ = dir.Remove(name.String()) // even a failed create may have left the file
+		_ = space.Close()             // read-only
 	}
-	_ = dir.Remove(name.String()) // a failed create may have left the file
-	_ = space.Close()             // read-only
-	return nil, err
+	if err != nil {
+		discard()
+		return nil, err
+	}
+	if err := lockHolder(file); err != nil {
+		_ = file.Close() // nothing was written to it
+		discard()
+		return nil, err
+	}
+	return &Holder{name, file, space}, nil
 }
 
 func lockHolder(file fsguard.File) error {

@@ -74,7 +74,8 @@ func (v *Prover) status(h disk.Token) (status, error) {
 	if v.known == nil {
 		v.known = map[disk.Token]status{}
 	}
-	if v.known[h] = s; s == provenDead {
+	v.known[h] = s
+	if s == provenDead {
 		v.found = append(v.found, h)
 	}
 	return s, nil
@@ -152,7 +153,8 @@ func (v *Prover) Sweep(live func(disk.Token) bool) {
 	if err != nil {
 		return
 	}
-	probed, begin := 0, sort.Search(len(names), func(i int) bool { return names[i] > *v.cursor })
+	probed := 0
+	begin := sort.Search(len(names), func(i int) bool { return names[i] > *v.cursor })
 	for i := range names {
 		name := names[(begin+i)%len(names)]
 		h, ok := disk.ParseToken(name)

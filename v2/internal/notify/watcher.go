@@ -35,7 +35,8 @@ func (s *watcher) arm() {
 	s.w.Watches.Add(1)
 	s.missed = 0
 	var err error
-	if s.watch, err = s.w.fs.Watch(s.w.space, disk.StateFile); err != nil {
+	s.watch, err = s.w.fs.Watch(s.w.space, disk.StateFile)
+	if err != nil {
 		s.watch = nil
 		s.never = errors.Is(err, errors.ErrUnsupported)
 	}
@@ -103,7 +104,8 @@ func (s *watcher) poll() {
 	w.Polls.Add(1)
 	renewed := s.renew()
 	if !renewed && s.watch == nil && !s.never {
-		if s.missed++; time.Duration(s.missed)*PollWithoutEvents >= PollWithEvents {
+		s.missed++
+		if time.Duration(s.missed)*PollWithoutEvents >= PollWithEvents {
 			s.arm()
 			renewed = s.watch != nil
 		}
@@ -118,7 +120,8 @@ func (s *watcher) poll() {
 		// so without a watch a young file cannot be trusted to be unchanged.
 		blind := seen.young && (s.watch == nil || !s.watch.Reliable())
 		due := seen.Next != 0 && now.Millis() >= seen.Next
-		if renewed || err != nil || blind || !sameFile(file, seen.File) || due || seen.clock.Stepped(now.Wall) {
+		changed := err != nil || !sameFile(file, seen.File)
+		if renewed || changed || blind || due || seen.clock.Stepped(now.Wall) {
 			p.wake(disk.Token{})
 		}
 	}

@@ -117,7 +117,8 @@ func Orphans(objects fsguard.Dir, names []string, referenced map[disk.Token]bool
 		if err != nil {
 			return nil, 0, err
 		}
-		list, total = append(list, o), total+o.Bytes
+		list = append(list, o)
+		total += o.Bytes
 	}
 	slices.SortFunc(list, func(a, b Orphan) int {
 		return cmp.Or(a.Modified.Compare(b.Modified), cmp.Compare(a.Object, b.Object))

@@ -106,7 +106,8 @@ func (c *checker) check(reader *disk.PayloadReader, p Payload) error {
 	if damage != "" {
 		c.faults = append(c.faults, Fault{Code: "payload", File: p.Path(), Queue: p.Queue, ID: p.ID, Reason: damage})
 	}
-	if c.done += p.Size; c.progress != nil {
+	c.done += p.Size
+	if c.progress != nil {
 		c.progress(c.done, c.total)
 	}
 	return nil

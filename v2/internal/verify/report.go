@@ -36,7 +36,8 @@ func FirstFault(r *Report) error {
 func CorruptReport(err error) Report {
 	fault := Fault{Code: "state", Reason: err.Error()}
 	if corrupt, ok := errors.AsType[*disk.CorruptError](err); ok {
-		if fault.File = corrupt.File; fault.File == disk.LockFile {
+		fault.File = corrupt.File
+		if fault.File == disk.LockFile {
 			fault.Code = "lock"
 		}
 	}

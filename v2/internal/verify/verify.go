@@ -41,13 +41,15 @@ func Run(ctx context.Context, snap *disk.Snapshot, files *Listing, o Options) (R
 	r := inv.Report
 	if len(r.Faults) > 0 {
 		// A damaged segment may refer to any object.
-		r.Orphans, r.OrphanBytes = -1, -1
+		r.Orphans = -1
+		r.OrphanBytes = -1
 	} else {
 		orphans, size, err := Orphans(snap.Objects, files.objects, inv.Referenced)
 		if err != nil {
 			return Report{}, err
 		}
-		r.Orphans, r.OrphanBytes = int64(len(orphans)), size
+		r.Orphans = int64(len(orphans))
+		r.OrphanBytes = size
 		r.Orphaned = append(r.Orphaned, orphans[:min(len(orphans), maxOrphaned)]...)
 	}
 	faults, err := checkPayloads(ctx, snap.Objects, inv, o)
@@ -55,7 +57,8 @@ func Run(ctx context.Context, snap *disk.Snapshot, files *Listing, o Options) (R
 		return Report{}, err
 	}
 	r.Faults = append(append(r.Faults, faults...), files.report.Faults...)
-	r.Temps, r.TempBytes = files.report.Temps, files.report.TempBytes
+	r.Temps = files.report.Temps
+	r.TempBytes = files.report.TempBytes
 	r.OK = len(r.Faults) == 0
 	return r, nil
 }

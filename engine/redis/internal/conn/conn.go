@@ -75,10 +75,10 @@ func (c *Conn) Key(name string) string { return "holdfast:{" + c.config.Store + 
 func (c *Conn) Read(ctx context.Context, call Call) (reply valkey.ValkeyMessage, err error) {
 	err = c.retry(ctx, func(s *session) (err error) {
 		reply, err = c.eval(ctx, s, call, modeRead, operation{})
-		if err == nil && call.Confirm {
-			err = c.barrier(ctx, s)
+		if err != nil || !call.Confirm {
+			return err
 		}
-		return err
+		return c.barrier(ctx, s)
 	})
 	return reply, err
 }
@@ -101,10 +101,11 @@ func (c *Conn) session(ctx context.Context) (*session, error) {
 		return s, nil
 	}
 	s, err := c.connect(ctx)
-	if err == nil {
-		c.current.Store(s)
+	if err != nil {
+		return nil, err
 	}
-	return s, err
+	c.current.Store(s)
+	return s, nil
 }
 
 // retry repeats attempt after transient errors until the timeout has passed.
@@ -137,7 +138,8 @@ func (c *Conn) retry(ctx context.Context, attempt func(*session) error) error {
 		if time.Since(start) >= c.config.Timeout {
 			return classify(err)
 		}
-		if sleep(ctx, delay/2+rand.N(delay/2)); c.ctx.Err() != nil {
+		sleep(ctx, delay/2+rand.N(delay/2))
+		if c.ctx.Err() != nil {
 			return queue.ErrClosed
 		}
 	}

@@ -65,11 +65,12 @@ func (c *Conn) connectViaSentinel(ctx context.Context, seed string) (*session, e
 	if err != nil {
 		return nil, fmt.Errorf("sentinel: %w", err)
 	}
-	var s *session
 	addr, err := c.askSentinel(ctx, source)
-	if err == nil {
-		s, err = c.connectTo(ctx, addr)
+	if err != nil {
+		source.close()
+		return nil, err
 	}
+	s, err := c.connectTo(ctx, addr)
 	if err != nil {
 		source.close()
 		return nil, err

@@ -50,14 +50,16 @@ func (c *Conn) freeLane(op operation) {
 // another. If that fails too, it returns a *queue.UncertainError without results.
 // Cancelling ctx stops the retries but not an exchange in progress.
 func (c *Conn) Mutate(ctx context.Context, call Call) (reply valkey.ValkeyMessage, err error) {
-	op, m := c.takeLane(), modeRun
+	op := c.takeLane()
+	m := modeRun
 	if c.config.Replicas > 0 && !call.Poll {
 		m = modeRecord
 	}
 	inDoubt := false
 	err = c.retry(ctx, func(s *session) (err error) {
 		if inDoubt {
-			if reply, err = c.resolve(ctx, s, call, op); err != nil || !reply.IsNil() {
+			reply, err = c.resolve(ctx, s, call, op)
+			if err != nil || !reply.IsNil() {
 				return err
 			}
 			inDoubt = false

@@ -17,7 +17,8 @@ func (c *Conn) confirm(ctx context.Context, s *session) error {
 	// A replica answers the request for its offsets before it fsyncs, and next
 	// reports a second later. WAIT absorbs that early answer, so that WAITAOF
 	// asks after the fsync. BenchmarkMutate shows the difference.
-	n, timeout := strconv.Itoa(want), strconv.FormatInt(max(s.timeout.Milliseconds()/3, 1), 10)
+	n := strconv.Itoa(want)
+	timeout := strconv.FormatInt(max(s.timeout.Milliseconds()/3, 1), 10)
 	defer time.AfterFunc(s.timeout, s.close).Stop()
 	replies := s.client.DoMulti(ctx,
 		s.client.B().Arbitrary("WAIT", n, timeout).Build(),

@@ -69,7 +69,8 @@ func (c *Conn) eval(ctx context.Context, s *session, call Call, m mode, op opera
 	)
 	reply, err := s.do(ctx, command...).ToMessage()
 	if code(err) == "NOSCRIPT" {
-		command[0], command[1] = "EVAL", source
+		command[0] = "EVAL"
+		command[1] = source
 		reply, err = s.do(ctx, command...).ToMessage()
 	}
 	if valkey.IsValkeyNil(err) {

@@ -76,7 +76,11 @@ func ParseURL(raw string) (Config, error) {
 	if m == nil {
 		return Config{}, badURL("want redis[s][+sentinel|+cluster]://[USER:PASSWORD@]HOST[:PORT][/DB][?PARAMETERS], with / ? # @ percent-encoded in values")
 	}
-	secure, userinfo, hosts, db, query := m[1] != "", m[3], m[4], m[5], m[6]
+	secure := m[1] != ""
+	userinfo := m[3]
+	hosts := m[4]
+	db := m[5]
+	query := m[6]
 	c := Config{Store: "default", Replicas: -1, Timeout: DefaultTimeout, topology: topology(m[2])}
 	if secure {
 		c.TLS = &tls.Config{}
@@ -146,25 +150,30 @@ func (c *Config) parseQuery(query string) error {
 		}
 		switch value := q.Get(name); name {
 		case "store":
-			if c.Store = value; !storePattern.MatchString(value) {
+			c.Store = value
+			if !storePattern.MatchString(value) {
 				return badURL("store must be 1 to 128 letters, digits, dots, hyphens or underscores")
 			}
 		case "replicas":
-			if c.Replicas, err = strconv.Atoi(value); err != nil || c.Replicas < 0 {
+			c.Replicas, err = strconv.Atoi(value)
+			if err != nil || c.Replicas < 0 {
 				return badURL("replicas must be a number, 0 or more")
 			}
 		case "accept_data_loss":
-			if c.AcceptDataLoss, err = strconv.ParseBool(value); err != nil {
+			c.AcceptDataLoss, err = strconv.ParseBool(value)
+			if err != nil {
 				return badURL("accept_data_loss must be true or false")
 			}
 		case "timeout":
-			if c.Timeout, err = time.ParseDuration(value); err != nil || c.Timeout <= 0 {
+			c.Timeout, err = time.ParseDuration(value)
+			if err != nil || c.Timeout <= 0 {
 				return badURL("timeout must be a positive duration such as 10s")
 			}
 		}
 	}
 	c.sentinelAuth = credentials{q.Get("sentinel_username"), q.Get("sentinel_password")}
-	if c.primary = q.Get("primary"); c.topology == sentinel && !storePattern.MatchString(c.primary) {
+	c.primary = q.Get("primary")
+	if c.topology == sentinel && !storePattern.MatchString(c.primary) {
 		return badURL("add primary=NAME, the name that Sentinel monitors")
 	}
 	if c.TLS != nil {

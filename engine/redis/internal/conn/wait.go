@@ -32,7 +32,8 @@ func (c *Conn) Wait(ctx context.Context, match func(message string) bool, check 
 	if c.waiters == nil {
 		c.waiters = map[*waiter]struct{}{}
 		c.active.Go(func() {
-			for c.subscribe(); sleep(c.ctx, maxBackoff); {
+			c.subscribe()
+			for sleep(c.ctx, maxBackoff) {
 				c.subscribe()
 			}
 		})
