@@ -7,14 +7,25 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/everyfield"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
 var fieldCases = []testCase{
+	{"every field, with Delay", everyField("Delay")},
+	{"every field, with NotBefore", everyField("NotBefore")},
 	{"kind and headers", fieldsKept},
 	{"the largest values", fieldsLargest},
 	{"an invalid field is named", fieldsInvalid},
+}
+
+func everyField(variant string) func(*fixture) {
+	return func(s *fixture) {
+		m := everyfield.Messages(s.T, s.Now())[variant]
+		s.enqueueBatch(mail, m)
+		everyfield.Check(s.T, s.Store, mail, m, s.Advance)
+	}
 }
 
 func fieldsKept(s *fixture) {
