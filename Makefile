@@ -25,6 +25,7 @@ evidence: ## run the crash, fault and power-cut tests in full (needs root; see d
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|ExtremeArguments|Linearizable|Drain)$$' ./engine/memory ./engine/redis/internal/faults
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m ./engine/sqlite
+	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) -C engine/sqlite/drivers test -timeout 30m ./...
 	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
 	$(GO) test -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
 	$(MAKE) liveness

@@ -11,23 +11,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// logEvents reports writes to the write-ahead log through inotify, which opens no
-// file. It watches the directory, because SQLite deletes and recreates the log.
+// inotifyEvents implements logEvents with inotify, which opens no file. It
+// watches the directory, because SQLite deletes and recreates the log.
 //
 // It does not use fsnotify, which wakes two goroutines for each of the many
 // writes of a commit. Here the kernel merges them until the next wait.
-type logEvents struct {
+type inotifyEvents struct {
 	inotify *os.File
 	name    string
 	buffer  []byte
 }
 
-func watchLog(path string) (*logEvents, error) {
+func watchLog(path string) (logEvents, error) {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
 		return nil, err
 	}
-	e := &logEvents{os.NewFile(uintptr(fd), "inotify"), filepath.Base(path), make([]byte, 32<<10)}
+	e := &inotifyEvents{os.NewFile(uintptr(fd), "inotify"), filepath.Base(path), make([]byte, 32<<10)}
 	if _, err := unix.InotifyAddWatch(fd, filepath.Dir(path), unix.IN_MODIFY|unix.IN_ONLYDIR); err != nil {
 		e.close()
 		return nil, err
@@ -35,8 +35,7 @@ func watchLog(path string) (*logEvents, error) {
 	return e, nil
 }
 
-// wait reports whether the log was written since the last call, or is within d.
-func (e *logEvents) wait(d time.Duration) (written bool, err error) {
+func (e *inotifyEvents) wait(d time.Duration) (written bool, err error) {
 	if err := e.inotify.SetReadDeadline(time.Now().Add(d)); err != nil {
 		return false, err
 	}
@@ -56,7 +55,7 @@ func (e *logEvents) wait(d time.Duration) (written bool, err error) {
 
 // concernsLog decodes a sequence of struct inotify_event (inotify(7)). An event
 // without a name means that others were dropped.
-func (e *logEvents) concernsLog(events []byte) bool {
+func (e *inotifyEvents) concernsLog(events []byte) bool {
 	const lengthOffset = 12
 	for len(events) >= unix.SizeofInotifyEvent {
 		end := unix.SizeofInotifyEvent + int(binary.NativeEndian.Uint32(events[lengthOffset:]))
@@ -69,5 +68,4 @@ func (e *logEvents) concernsLog(events []byte) bool {
 	return false
 }
 
-// close ends a wait in progress. It may be called more than once.
-func (e *logEvents) close() { _ = e.inotify.Close() }
+func (e *inotifyEvents) close() { _ = e.inotify.Close() }

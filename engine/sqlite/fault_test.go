@@ -3,6 +3,8 @@ package sqlite
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -156,4 +158,31 @@ func TestOversizedEnqueueDoesNotFailItsBatch(t *testing.T) {
 		must(t, <-drain)
 		wantIDs(t, s)
 	})
+}
+
+// The pool keeps no connection here, so the store is not there to prevent the
+// recovery of a commit that was never synced.
+func TestCommitRecoveredAfterOpenIsSynced(t *testing.T) {
+	var dying fault
+	writer := dying.newStore(t)
+	must(t, writer.add("a"))
+
+	var f fault
+	path := crashCopy(t, writer.db.path)
+	db := openSQL(t, path, f.parameter(t))
+	s := openOn(t, db, nil)
+	wantIDs(t, s, "a")
+	db.SetMaxIdleConns(0)
+
+	dying = fault{op: "sync", err: syscall.EIO}
+	wantError(t, writer.add("b"), queue.ErrUncertain)
+	for name, data := range filesBeside(t, writer.db.path) {
+		must(t, os.WriteFile(filepath.Join(filepath.Dir(path), name), []byte(data), 0o600))
+	}
+	db.SetMaxIdleConns(1) // closing the connection would also sync
+	f = fault{}
+	wantIDs(t, s, "a", "b")
+	if f.syncs == 0 {
+		t.Error("the store reported a commit that is not durable")
+	}
 }

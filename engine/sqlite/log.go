@@ -38,10 +38,10 @@ func (w *writeAheadLog) validate(l *loan) error {
 	opened := w.known[l.identity()]
 	w.mu.Unlock()
 	if opened != nil {
-		if err := checkFile(w.path, opened); err != nil {
+		if err := checkDurability(l.conn); err != nil {
 			return err
 		}
-		return checkDurability(l.conn)
+		return checkFile(w.path, opened)
 	}
 	var revision uint64
 	if err := l.run("SELECT revision FROM holdfast_store", &revision); err != nil {

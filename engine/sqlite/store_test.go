@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
@@ -157,4 +158,33 @@ func TestViews(t *testing.T) {
 			t.Errorf("%s: got %q, %v, want %q", from, got, err, want)
 		}
 	}
+}
+
+// Two stores commit without a break. The application tries the lock every 100 ms,
+// as SQLite's busy handler does.
+func TestBusyStoresLetTheApplicationWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := newStore(t, nil).db.path
+		app := openSQL(t, path, "_pragma=busy_timeout(0)")
+		slowCommit := &core.Op{Kind: core.Settle, Apply: func(*core.Tx) error {
+			time.Sleep(170*time.Millisecond + time.Nanosecond)
+			return nil
+		}}
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		for range 2 {
+			s := openStore(t, path, nil)
+			go func() {
+				for s.db.Run(ctx, slowCommit) == nil {
+				}
+			}()
+		}
+		for start := time.Now(); time.Since(start) < 2*yieldPeriod; {
+			time.Sleep(100 * time.Millisecond)
+			if _, err := app.Exec("CREATE TABLE mine (x)"); err == nil {
+				return
+			}
+		}
+		t.Error("the application never got the lock")
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest/mount"
 	"example.com/holdfast/internal/crashtest/sandbox"
@@ -62,6 +63,23 @@ func TestFullDisk(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestLogEvents(t *testing.T) {
+	s := newStore(t, nil)
+	events, err := watchLog(s.db.log.path)
+	must(t, err)
+	defer events.close()
+
+	must(t, os.WriteFile(s.db.path+".log", []byte("unrelated"), 0o600))
+	wantIDs(t, s)
+	if written, err := events.wait(20 * time.Millisecond); written || err != nil {
+		t.Fatalf("got %v, %v without a commit", written, err)
+	}
+	must(t, s.add("a"))
+	if written, err := events.wait(time.Minute); !written || err != nil {
+		t.Fatalf("got %v, %v after a commit", written, err)
 	}
 }
 

@@ -147,8 +147,17 @@ func (db *database) watch() {
 	}
 }
 
+// logEvents reports writes to the write-ahead log.
+type logEvents interface {
+	// wait reports whether the log was written since the last call, or is within d.
+	wait(d time.Duration) (written bool, err error)
+
+	// close makes wait fail. It may be called more than once, and during a wait.
+	close()
+}
+
 // pollAfterWrites returns when the database is closed or events fails.
-func (db *database) pollAfterWrites(events *logEvents) {
+func (db *database) pollAfterWrites(events logEvents) {
 	defer events.close()
 	defer context.AfterFunc(db.open, events.close)()
 	// A commit may have been written before the watch began.

@@ -20,6 +20,7 @@ type writer struct {
 	db         *database
 	space      *space
 	statements statementCache
+	usage      lockUsage
 	batcher    *groupcommit.Batcher[*call]
 	release    sync.Once
 	released   chan struct{}
@@ -84,9 +85,29 @@ func (w *writer) submitUntilServed(ctx context.Context, c *call, cost groupcommi
 
 // Lock waits until the store is closed. The callers leave at their own deadlines.
 func (w *writer) Lock(_, wait bool) (locked bool, err error) {
-	if wait {
-		err := w.db.whileBusy(w.db.open, func() error { return w.begin(w.db.open) })
-		return err == nil, err
+	w.usage.start()
+	if !wait {
+		return w.tryLock()
+	}
+	if err := w.awaitLock(); err != nil {
+		return false, err
+	}
+	w.usage.update()
+	if !w.usage.mustYield {
+		return true, nil
+	}
+	// The pause starts only now, because another store may have held the lock.
+	w.rollback()
+	w.returnLoan()
+	w.db.pause(yieldPause)
+	w.usage.mustYield = false
+	err = w.awaitLock()
+	return err == nil, err
+}
+
+func (w *writer) tryLock() (locked bool, err error) {
+	if w.usage.mustYield {
+		return false, nil
 	}
 	ctx, cancel := context.WithTimeoutCause(w.db.open, loneWait, errTimedOut)
 	defer cancel()
@@ -95,6 +116,10 @@ func (w *writer) Lock(_, wait bool) (locked bool, err error) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+func (w *writer) awaitLock() error {
+	return w.db.whileBusy(w.db.open, func() error { return w.begin(w.db.open) })
 }
 
 // begin borrows a connection and tries once to take the write lock.
@@ -141,6 +166,7 @@ func (w *writer) returnLoan() {
 }
 
 func (w *writer) Serve(batch []*call) {
+	defer w.usage.update()
 	defer w.returnLoan()
 	err := w.apply(batch)
 	w.rollback()

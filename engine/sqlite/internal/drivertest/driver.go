@@ -29,7 +29,7 @@ var (
 
 // Main is the TestMain of a package that uses d.
 func (d Driver) Main(m *testing.M) {
-	reexec.Main(m, map[string]func([]string) error{"work": d.work})
+	reexec.Main(m, map[string]func([]string) error{"work": d.work, "insert": d.insert})
 }
 
 func (d Driver) open(path string) (*sql.DB, error) {

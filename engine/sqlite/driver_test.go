@@ -9,3 +9,5 @@ import (
 func TestMain(m *testing.M) { drivertest.Ncruces.Main(m) }
 
 func TestEightProcessesUnderSIGKILL(t *testing.T) { drivertest.Ncruces.Kill(t, nil) }
+
+func TestPool(t *testing.T) { drivertest.Ncruces.Pool(t) }
