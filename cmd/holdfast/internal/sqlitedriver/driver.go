@@ -7,6 +7,7 @@
 // Whoever opens a database first creates its -wal and -shm files. The plain driver
 // makes them belong to that user. An application that runs as another user could
 // then not write while the command runs, or ever again if the command is killed.
+// A command that is suspended in a transaction would block it too.
 package sqlitedriver
 
 import (
@@ -37,7 +38,11 @@ func init() {
 type sharingDriver struct{}
 
 func (sharingDriver) Open(uri string) (driver.Conn, error) {
-	return new(ncruces.SQLite).Open(uri + "&vfs=" + Name)
+	c, err := new(ncruces.SQLite).Open(uri + "&vfs=" + Name)
+	if err != nil {
+		return nil, err
+	}
+	return &conn{plainConn: c.(plainConn)}, nil
 }
 
 type sharingVFS struct{ vfs.VFSFilename }

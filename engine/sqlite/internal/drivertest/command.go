@@ -79,6 +79,7 @@ func (d Driver) WithCommand(t *testing.T) {
 	c := buildCommand(t)
 	t.Run("rows survive", func(t *testing.T) { d.testRowsSurvive(t, c) })
 	t.Run("other users", func(t *testing.T) { d.testOtherUsers(t, c) })
+	t.Run("suspended", func(t *testing.T) { d.testSuspended(t, c) })
 	t.Run("kills", func(t *testing.T) {
 		d.Kill(t, func(path string) []string {
 			c.run(t, path, "verify")
@@ -161,4 +162,29 @@ func (d Driver) testRowsSurvive(t *testing.T, c command) {
 	if out, err := reexec.Command(t, "insert", path).Output(); string(out) != "12" {
 		t.Errorf("another process added a row to 11 and found %s, %v", out, err)
 	}
+}
+
+// A command that imports without a break holds the write lock most of the time.
+func (d Driver) testSuspended(t *testing.T, c command) {
+	path := newPath(t)
+	db := d.openDB(t, path)
+	s := openStore(t, db, patient)
+	cmd := c.on(path, "enqueue", "q", "--ndjson")
+	cmd.Stdin = strings.NewReader(strings.Repeat("1\n", 10_000_000))
+	must(t, cmd.Start())
+	defer cmd.Wait()
+	defer cmd.Process.Kill()
+	must(t, s.WaitDue(t.Context(), "q"))
+	must(t, cmd.Process.Signal(syscall.SIGTSTP))
+	var status syscall.WaitStatus
+	must(t, errOf(syscall.Wait4(cmd.Process.Pid, &status, syscall.WUNTRACED, nil)))
+	if !status.Stopped() {
+		t.Fatalf("the command has ended with status %#x", status)
+	}
+	must(t, errOf(db.Exec("BEGIN IMMEDIATE; COMMIT")))
+
+	// It goes on after SIGCONT.
+	must(t, errOf(s.Clear(t.Context(), "q", queue.ClearOptions{})))
+	must(t, cmd.Process.Signal(syscall.SIGCONT))
+	must(t, s.WaitDue(t.Context(), "q"))
 }
