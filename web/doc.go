@@ -1,21 +1,39 @@
 //go:build unix
 
-// Package web serves a store over HTTP: a JSON API, a dashboard, /metrics and
-// /healthz. It implements "holdfast serve"; see docs/reference/http.md.
+// Package web provides an [http.Handler] for the dashboard, the JSON API and the
+// Prometheus metrics of any store. It links no engine.
+//
+//	dashboard, err := web.New(store, web.Options{Authorize: web.Allow(web.ReadWrite)})
+//	if err != nil {
+//		return err
+//	}
+//	defer dashboard.Close()
+//	mux.Handle("/admin/jobs/", requireAdmin(dashboard))
+//
+// # Paths
+//
+// The handler works under any prefix, with or without [http.StripPrefix]. Route
+// the prefix and everything below it to the handler: with [http.ServeMux], end
+// the pattern with a slash. Below the prefix it serves:
+//
+//	/              the dashboard, whose files are under /assets/
+//	/v1/           the API; see docs/reference/http.md
+//	/openapi.json  the description of the API
+//	/metrics       Prometheus metrics; see also package prom
+//	/healthz       200, or 503 while the store cannot serve calls
 //
 // # Security
 //
-// The server listens only on a loopback address or a Unix socket. Every request
-// that reads or changes the store needs the token, unless Config.MetricsOpen
-// exempts /metrics. Static files, the OpenAPI document and the bare status of
-// /healthz do not. To prevent DNS rebinding, the Host header must be localhost
-// or a loopback address, except for that status.
-// Cross-origin reads are not allowed. Requests have size and time limits.
+// The handler has no login of its own. [Options.Authorize] decides what each
+// request may do, and has no default. Requests that a browser makes for a page of
+// another origin are refused, so your login may use cookies. A refused request is
+// answered without reading its body, and its connection is closed.
 //
 // # Claims
 //
-// The server cannot detect that a client has died. Its claims therefore have no
-// holder, require a deadline and outlive the server. Each claim request reaps
-// its queue's expired leases, and repeats that every few seconds while it
-// waits.
+// The handler cannot detect that an HTTP worker has died. Its claims therefore
+// have no holder, require a deadline and outlive the process. Each claim request
+// reaps its queue's expired leases, and repeats that every few seconds while it
+// waits. API requests replace the server's WriteTimeout with two minutes, so that
+// a waiting claim can be answered.
 package web

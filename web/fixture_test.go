@@ -1,174 +1,54 @@
 //go:build unix
 
-package web
+package web_test
 
 import (
-	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/filestore"
-	"example.com/holdfast/web/internal/webtest"
-
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/web"
 )
 
-const webToken = "a-token-of-the-tests-0123456789"
-
-// A hookStore is an in-memory store with optional hooks.
-type hookStore struct {
-	queue.Store
-	stats   filestore.Stats
-	refuse  error                                           // returned by mutating calls
-	claims  func(queue.ClaimOptions) queue.ClaimOptions     // edits the options of a claim
-	leave   func()                                          // called after a successful claim
-	resolve func(*queue.UncertainError) (bool, error)       // must be set if Resolve is called
-	acks    func(ctx context.Context) error                 // called before an ack
-	waits   func(ctx context.Context, q ...string) error    // nil: the store's own
-	status  func(queue.StatusOptions) (queue.Status, error) // nil: the store's own
-
-	health func(context.Context, queue.HealthOptions) (queue.Health, error) // nil: the store's own
-}
-
-func (*hookStore) ID() string { return "teststore" }
-
-func (s *hookStore) Stats() filestore.Stats { return s.stats }
-
-func (s *hookStore) Resolve(_ context.Context, u *queue.UncertainError) (bool, error) {
-	return s.resolve(u)
-}
-
-func (s *hookStore) Enqueue(ctx context.Context, q string, m queue.Message) (queue.Enqueued, error) {
-	if s.refuse != nil {
-		return queue.Enqueued{}, s.refuse
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
-	return s.Store.Enqueue(ctx, q, m)
 }
 
-func (s *hookStore) Claim(ctx context.Context, q string, o queue.ClaimOptions) (queue.Claimed, error) {
-	if s.refuse != nil {
-		return queue.Claimed{}, s.refuse
-	}
-	if s.leave != nil {
-		defer s.leave()
-	}
-	if s.claims != nil {
-		o = s.claims(o)
-	}
-	return s.Store.Claim(ctx, q, o)
+func newHandler(t *testing.T, access web.Access) (*web.Handler, queue.Store) {
+	store := memory.New(nil)
+	h, err := web.New(store, web.Options{Authorize: web.Allow(access)})
+	check(t, err)
+	t.Cleanup(h.Close)
+	return h, store
 }
 
-func (s *hookStore) Load(ctx context.Context, q, id string, o queue.LoadOptions) (queue.Delivery, error) {
-	if s.leave != nil {
-		defer s.leave()
-	}
-	return s.Store.Load(ctx, q, id, o)
-}
-
-func (s *hookStore) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
-	if s.acks != nil {
-		if err := s.acks(ctx); err != nil {
-			return err
-		}
-	}
-	return s.Store.AckWithResult(ctx, r, result)
-}
-
-func (s *hookStore) WaitDue(ctx context.Context, queues ...string) error {
-	if s.waits != nil {
-		return s.waits(ctx, queues...)
-	}
-	return s.Store.WaitDue(ctx, queues...)
-}
-
-func (s *hookStore) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
-	if s.status != nil {
-		return s.status(o)
-	}
-	return s.Store.Status(ctx, o)
-}
-
-func (s *hookStore) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
-	if s.health != nil {
-		return s.health(ctx, o)
-	}
-	return s.Store.Health(ctx, o)
-}
-
-func (s *hookStore) Inspect(ctx context.Context, o filestore.InspectOptions) (filestore.Inspection, error) {
-	st, err := s.Status(ctx, queue.StatusOptions{Queues: o.Queues})
-	return filestore.Inspection{Status: st}, err
-}
-
-// A fixture is a server and its store.
-type fixture struct {
-	t     *testing.T
-	store *hookStore
-	*Server
-}
-
-func newFixture(t *testing.T) *fixture {
-	store := &hookStore{Store: memory.New(nil)}
-	return &fixture{t, store, New(Config{Store: store, Token: webToken, Classify: webtest.Classify})}
-}
-
-// request builds an authenticated request.
-func request(method, target, body string) *http.Request {
-	r := httptest.NewRequest(method, target, strings.NewReader(body))
-	r.Host = "127.0.0.1:7340"
-	r.Header.Set("Authorization", "Bearer "+webToken)
-	if body != "" {
+// send makes a request such as "GET /metrics". A POST has a message as its body.
+// The headers are pairs of a name and a value.
+func send(h http.Handler, request string, headers ...string) *httptest.ResponseRecorder {
+	method, target, _ := strings.Cut(request, " ")
+	r := httptest.NewRequest(method, target, nil)
+	if method == http.MethodPost {
+		r = httptest.NewRequest(method, target, strings.NewReader(`{"queue":"q","payload":1}`))
 		r.Header.Set("Content-Type", "application/json")
 	}
-	return r
-}
-
-func (s *fixture) send(r *http.Request) (status int, body string) {
-	s.t.Helper()
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
 	w := httptest.NewRecorder()
-	s.ServeHTTP(w, r)
-	text, err := io.ReadAll(w.Result().Body)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return w.Code, string(text)
+	h.ServeHTTP(w, r)
+	return w
 }
 
-func (s *fixture) post(path, body string) (int, string) {
-	s.t.Helper()
-	return s.send(request("POST", path, body))
-}
-
-func (s *fixture) get(path string) (int, string) {
-	s.t.Helper()
-	return s.send(request("GET", path, ""))
-}
-
-// must decodes a successful response.
-func must[T any](t *testing.T, status int, body string) (v T) {
-	t.Helper()
-	if status != http.StatusOK {
-		t.Fatalf("status %d: %s", status, body)
-	}
-	if err := json.Unmarshal([]byte(body), &v); err != nil {
-		t.Fatalf("%v: %s", err, body)
-	}
-	return v
-}
-
-// refused checks the status and the code of a call that is refused.
-func refused(t *testing.T, status int, body string, wantStatus int, wantCode string) (l errorLine) {
-	t.Helper()
-	if err := json.Unmarshal([]byte(body), &l); err != nil {
-		t.Fatalf("%v: %s", err, body)
-	}
-	if status != wantStatus || l.Code != wantCode || l.Error == "" {
-		t.Errorf("got %d %s, want %d %s", status, body, wantStatus, wantCode)
-	}
-	return l
+// codeOf returns the error code in a response, if it has one.
+func codeOf(w *httptest.ResponseRecorder) string {
+	var body struct{ Code string }
+	_ = json.Unmarshal(w.Body.Bytes(), &body) // not every response is JSON
+	return body.Code
 }

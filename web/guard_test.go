@@ -1,169 +1,150 @@
 //go:build unix
 
-package web
+package web_test
 
 import (
-	"net/http"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
-	"example.com/holdfast/web/internal/webtest"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/web"
+	"example.com/holdfast/web/internal/api"
 )
 
-// Exactly the routes that access the store need the token.
-func TestEveryRouteNeedsTheToken(t *testing.T) {
-	s := newFixture(t)
-	guardedPaths := []string{"GET /metrics"}
-	for _, r := range routes {
-		guardedPaths = append(guardedPaths, r.method+" "+r.path)
+// Every endpoint is tried with every access.
+func TestAccess(t *testing.T) {
+	needs := map[string]web.Access{
+		"GET /": web.Anonymous, "GET /assets/app.js": web.Anonymous, "GET /openapi.json": web.Anonymous,
+		"GET /healthz": web.Anonymous, "GET /metrics": web.ReadOnly, "HEAD /metrics": web.ReadOnly,
 	}
-	for _, at := range guardedPaths {
-		method, path, _ := strings.Cut(at, " ")
-		for name, header := range map[string]string{
-			"none": "", "empty": "Bearer ", "another": "Bearer another-token-0123456789", "token prefix": "Bearer " + webToken[:10],
-			"token with a suffix": "Bearer " + webToken + "x", "another scheme": "Basic " + webToken, "bare": webToken,
-		} {
-			r := request(method, path, "")
-			r.Header.Del("Authorization")
-			if header != "" {
-				r.Header.Set("Authorization", header)
-			}
-			status, body := s.send(r)
-			if l := refused(t, status, body, http.StatusUnauthorized, "unauthorized"); strings.Contains(l.Error, webToken) {
-				t.Errorf("%s with %s: the response contains the token", at, name)
-			}
-		}
-		r := request(method, path+"?token="+webToken, "")
-		r.Header.Del("Authorization")
-		if status, _ := s.send(r); status != http.StatusUnauthorized {
-			t.Errorf("%s: token in the URL: got status %d", at, status)
-		}
-		if status, body := s.send(request(method, path, "{}")); status == http.StatusUnauthorized {
-			t.Errorf("%s: with the token: %s", at, body)
+	var document struct{ Paths map[string]map[string]any }
+	check(t, json.Unmarshal(api.Description(), &document))
+	for path, methods := range document.Paths {
+		if methods["get"] != nil {
+			needs["GET "+path] = web.ReadOnly
+		} else {
+			needs["POST "+path] = web.ReadWrite
 		}
 	}
-	for _, path := range []string{"/", "/assets/app.js", "/openapi.json"} {
-		r := request("GET", path, "")
-		r.Header.Del("Authorization")
-		if status, _ := s.send(r); status != http.StatusOK {
-			t.Errorf("%s without a token: %d", path, status)
-		}
-	}
-	open := New(Config{Store: s.store, Token: webToken, Classify: webtest.Classify, MetricsOpen: true})
-	for path, want := range map[string]int{"/metrics": http.StatusOK, "/v1/status": http.StatusUnauthorized} {
-		w, r := httptest.NewRecorder(), request("GET", path, "")
-		r.Header.Del("Authorization")
-		if open.ServeHTTP(w, r); w.Code != want {
-			t.Errorf("with open metrics, %s returned %d, want %d", path, w.Code, want)
-		}
-	}
-}
-
-// A foreign Host header is always refused, to prevent DNS rebinding.
-func TestHost(t *testing.T) {
-	s := newFixture(t)
-	for host, want := range map[string]int{
-		"127.0.0.1:7340": 200, "127.0.0.1": 200, "127.8.9.1:1": 200, "[::1]:7340": 200, "[::1]": 200, "localhost": 200,
-		"LocalHost:80": 200, "[::ffff:127.0.0.1]:80": 200,
-		"": 403, "evil.example": 403, "evil.example:7340": 403, "localhost.evil.example": 403, "127.0.0.1.evil.example": 403,
-		"192.168.1.5:7340": 403, "0.0.0.0:7340": 403, "[fe80::1%25lo]": 403, "[::1%25lo]:80": 403, "[2001:db8::1]:7340": 403, "localhost.": 403,
+	for _, c := range []struct {
+		access  web.Access
+		level   web.Access // at which it acts
+		refusal int
+	}{
+		{web.Denied, web.Denied, 403}, {web.Anonymous, web.Anonymous, 401}, {web.ReadOnly, web.ReadOnly, 403},
+		{web.ReadWrite, web.ReadWrite, 0}, {-1, web.Denied, 403}, {web.ReadWrite + 1, web.Denied, 403},
 	} {
-		for _, path := range []string{"/", "/v1/status", "/metrics"} {
-			r := request("GET", path, "")
-			r.Host = host
-			status, body := s.send(r)
-			if status != want {
-				t.Errorf("%q %s: got %d, want %d: %s", host, path, status, want, body)
+		h, store := newHandler(t, c.access)
+		for request, need := range needs {
+			w := send(h, request)
+			refused := w.Code == 401 || w.Code == 403
+			if refused != (c.level < need) || refused && w.Code != c.refusal {
+				t.Errorf("access %d, %s: got %d %s", c.access, request, w.Code, w.Body)
 			}
+			if closed := w.Header().Get("Connection") == "close"; closed != (refused || c.level == web.Anonymous) {
+				t.Errorf("access %d, %s: connection closed = %t", c.access, request, closed)
+			}
+		}
+		st, err := store.Status(t.Context(), queue.StatusOptions{})
+		check(t, err)
+		if changed := len(st.Queues) > 0; changed != (c.level == web.ReadWrite) {
+			t.Errorf("access %d: store changed = %t", c.access, changed)
 		}
 	}
 }
 
-// Cross-origin requests are refused.
+func TestAnonymousProbeGetsOnlyTheStatus(t *testing.T) {
+	h, _ := newHandler(t, web.Anonymous)
+	if got := send(h, "GET /healthz").Body.String(); got != "{\"ok\":true}\n" {
+		t.Errorf("got %s", got)
+	}
+}
+
+// The server has no timeouts, so only the handler can end these connections.
+func TestUnwantedBodyIsNotAwaited(t *testing.T) {
+	for _, c := range []struct {
+		access          web.Access
+		request, header string
+		status          string
+	}{
+		{web.Denied, "POST /v1/enqueue", "Content-Length: 1000", "403"},
+		{web.Anonymous, "POST /v1/enqueue", "Content-Length: 1000", "401"},
+		{web.Anonymous, "POST /v1/enqueue", "Transfer-Encoding: chunked", "401"},
+		{web.Anonymous, "POST /v1/enqueue", "Content-Length: 1000\r\nExpect: 100-continue", "401"},
+		{web.Anonymous, "POST /none", "Content-Length: 1000", "401"},
+		{web.Anonymous, "GET /healthz", "Content-Length: 1000", "200"},
+		{web.ReadOnly, "POST /v1/enqueue", "Content-Length: 1000", "403"},
+		{web.ReadOnly, "GET /v1/status", "Content-Length: 1000", "200"},
+		{web.ReadWrite, "POST /v1/enqueue", "Content-Length: 1000\r\nOrigin: https://evil.example", "403"},
+	} {
+		t.Run(fmt.Sprint(c.access, " ", c.request), func(t *testing.T) {
+			t.Parallel()
+			h, _ := newHandler(t, c.access)
+			server := httptest.NewServer(h)
+			defer server.Close()
+			conn, err := net.Dial("tcp", server.Listener.Addr().String())
+			check(t, err)
+			defer conn.Close()
+			check(t, conn.SetDeadline(time.Now().Add(2*time.Minute)))
+			fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: localhost\r\n%s\r\n\r\n", c.request, c.header)
+			response, err := io.ReadAll(conn)
+			if err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 "+c.status) {
+				t.Errorf("got %q, %v; want status %s and the end of the connection", response, err, c.status)
+			}
+		})
+	}
+}
+
 func TestOtherOrigins(t *testing.T) {
-	s := newFixture(t)
+	h, _ := newHandler(t, web.ReadWrite)
+	const site, mode, dashboard = "Sec-Fetch-Site", "Sec-Fetch-Mode", "Holdfast-Dashboard"
 	for name, c := range map[string]struct {
-		header, value string
-		want          int
+		request string
+		headers []string
+		want    int
 	}{
-		"same origin":    {"Sec-Fetch-Site", "same-origin", 200},
-		"not a browser":  {"X-None", "", 200},
-		"another site":   {"Sec-Fetch-Site", "cross-site", 403},
-		"another port":   {"Sec-Fetch-Site", "same-site", 403},
-		"foreign origin": {"Origin", "https://evil.example", 403},
+		"not a browser":            {"POST /v1/enqueue", nil, 200},
+		"same origin":              {"POST /v1/enqueue", []string{site, "same-origin"}, 200},
+		"same origin without TLS":  {"POST /v1/enqueue", []string{"Origin", "http://example.com"}, 200},
+		"proxy that replaces Host": {"POST /v1/enqueue", []string{"Origin", "http://jobs.example", dashboard, "1"}, 200},
+		"script behind that proxy": {"GET /assets/app.js", []string{"Origin", "http://jobs.example"}, 200},
+		"another site":             {"POST /v1/enqueue", []string{site, "cross-site", dashboard, "1"}, 403},
+		"another port":             {"POST /v1/enqueue", []string{site, "same-site"}, 403},
+		"form":                     {"POST /v1/enqueue", []string{site, "cross-site", mode, "navigate"}, 403},
+		"another site without TLS": {"POST /v1/enqueue", []string{"Origin", "http://evil.example"}, 403},
+		"sandboxed frame":          {"POST /v1/enqueue", []string{"Origin", "null"}, 403},
+		"preflight":                {"OPTIONS /v1/enqueue", []string{"Origin", "http://evil.example"}, 403},
+		"link":                     {"GET /", []string{site, "cross-site", mode, "navigate"}, 200},
+		"read":                     {"GET /v1/status", []string{site, "cross-site", mode, "cors"}, 403},
+		"embedded file":            {"GET /metrics", []string{site, "same-site", mode, "no-cors"}, 403},
 	} {
-		t.Run(name, func(t *testing.T) {
-			r := request("POST", "/v1/enqueue", `{"queue":"mail","payload":1}`)
-			r.Header.Set(c.header, c.value)
-			w := httptest.NewRecorder()
-			s.ServeHTTP(w, r)
-			if w.Code != c.want {
-				t.Errorf("got %d, want %d: %s", w.Code, c.want, w.Body)
-			}
-			for header := range w.Header() {
-				if strings.HasPrefix(header, "Access-Control-") {
-					t.Errorf("the response has %s", header)
-				}
-			}
-		})
-	}
-	for name, c := range map[string]struct {
-		path, site, mode string
-		want             int
-	}{
-		"same-origin read":        {"/v1/status", "same-origin", "cors", 200},
-		"same-origin asset":       {"/assets/app.js", "same-origin", "no-cors", 200},
-		"direct navigation":       {"/", "none", "navigate", 200},
-		"cross-site link":         {"/", "cross-site", "navigate", 200},
-		"cross-site read":         {"/v1/status", "cross-site", "cors", 403},
-		"cross-site asset":        {"/metrics", "cross-site", "no-cors", 403},
-		"asset from another port": {"/assets/app.js", "same-site", "no-cors", 403},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := request("GET", c.path, "")
-			r.Header.Set("Sec-Fetch-Site", c.site)
-			r.Header.Set("Sec-Fetch-Mode", c.mode)
-			if status, body := s.send(r); status != c.want {
-				t.Errorf("got %d, want %d: %s", status, c.want, body)
-			}
-		})
-	}
-	r := request("OPTIONS", "/v1/enqueue", "")
-	r.Header.Set("Origin", "https://evil.example")
-	r.Header.Set("Access-Control-Request-Method", "POST")
-	if status, body := s.send(r); status != http.StatusMethodNotAllowed {
-		t.Errorf("a preflight got %d %s", status, body)
+		if w := send(h, c.request, c.headers...); w.Code != c.want || (codeOf(w) == "cross_origin") != (c.want == 403) {
+			t.Errorf("%s: got %d %s, want %d", name, w.Code, w.Body, c.want)
+		}
 	}
 }
 
 func TestResponseHeaders(t *testing.T) {
-	s := newFixture(t)
-	for _, path := range []string{"/", "/assets/app.js", "/v1/status", "/v1/nothing", "/metrics"} {
-		w := httptest.NewRecorder()
-		s.ServeHTTP(w, request("GET", path, ""))
-		for header, want := range map[string]string{
-			"Content-Security-Policy": policy, "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer", "Cache-Control": "no-store",
+	h, _ := newHandler(t, web.ReadOnly)
+	for _, request := range []string{"GET /", "GET /assets/app.js", "GET /v1/status", "GET /v1/nothing", "POST /v1/pause"} {
+		header := send(h, request).Header()
+		for name, want := range map[string]string{
+			"Content-Security-Policy": "default-src 'none'", "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer", "Cache-Control": "no-store",
 		} {
-			if got := w.Header().Get(header); got != want {
-				t.Errorf("%s: %s is %q, want %q", path, header, got, want)
+			if got := header.Get(name); !strings.HasPrefix(got, want) {
+				t.Errorf("%s: %s is %q, want %q", request, name, got, want)
+			}
+		}
+		for _, never := range []string{"unsafe-inline", "unsafe-eval", "http:", "https:", "*", "data:"} {
+			if strings.Contains(header.Get("Content-Security-Policy"), never) {
+				t.Errorf("the policy allows %s", never)
 			}
 		}
 	}
-	for _, never := range []string{"unsafe-inline", "unsafe-eval", "http:", "https:", "*", "data:"} {
-		if strings.Contains(policy, never) {
-			t.Errorf("the policy allows %s", never)
-		}
-	}
-}
-
-// Router errors use the JSON error format.
-func TestNoSuchRoute(t *testing.T) {
-	s := newFixture(t)
-	status, body := s.get("/v1/nothing")
-	refused(t, status, body, http.StatusNotFound, "no_route")
-	status, body = s.get("/v1/enqueue")
-	refused(t, status, body, http.StatusMethodNotAllowed, "method")
-	status, body = s.post("/", "{}")
-	refused(t, status, body, http.StatusMethodNotAllowed, "method")
 }

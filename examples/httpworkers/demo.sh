@@ -7,11 +7,10 @@ cd "$(dirname "$0")"
 export HOLDFAST_STORE="$tmp/store"
 holdfast init --on-dead-owner recover
 mkfifo "$tmp/out"
-holdfast serve --json --listen 127.0.0.1:0 --token-file "$tmp/token" >"$tmp/out" &
+holdfast serve --json --unix "$tmp/socket" --token-file "$tmp/token" >"$tmp/out" &
 pids=$!
 exec 3<"$tmp/out"
-read -r line <&3
-url=$(echo "$line" | grep -o 'http://[0-9.:]*')
+read -r _ <&3 # the server is listening
 
 # try INTERPRETER SCRIPT runs a worker on a queue named after the interpreter.
 try() {
@@ -19,7 +18,7 @@ try() {
 		echo "skipping $2: $1 is not installed"
 		return
 	fi
-	"$1" "$2" "$url" "$tmp/token" "$1" &
+	"$1" "$2" "$tmp/socket" "$tmp/token" "$1" &
 	pids="$! $pids"
 	result=$(holdfast enqueue "$1" '{"n":"9007199254740993"}' --wait --timeout 3m)
 	echo "$2: 9007199254740993 squared is $result"

@@ -1,12 +1,14 @@
 // A worker for `holdfast serve`.
 import { readFileSync } from "node:fs";
+import { request } from "node:http";
+import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
 if (process.argv.length !== 5) {
-  console.error("usage: node worker.mjs URL TOKEN_FILE QUEUE");
+  console.error("usage: node worker.mjs SOCKET TOKEN_FILE QUEUE");
   process.exit(2);
 }
-const [url, tokenFile, queue] = process.argv.slice(2);
+const [socketPath, tokenFile, queue] = process.argv.slice(2);
 const token = readFileSync(tokenFile, "utf8").trim();
 const leaseMs = Number(process.env.LEASE_MS ?? 30000);
 
@@ -25,26 +27,32 @@ async function handle(message, signal) {
   return String(BigInt(n) ** 2n);
 }
 
+// Unlike a port, the socket cannot be taken over by a program that wants the token.
+function post(route, body) {
+  const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
+  const signal = AbortSignal.timeout(90000);
+  const options = { socketPath, path: `/v1/${route}`, method: "POST", headers, signal };
+  return new Promise((resolve, reject) => request(options, resolve).on("error", reject).end(body));
+}
+
 // Sends a request, and repeats it for as long as the server is unavailable.
 async function call(route, fields) {
-  const target = new URL(`/v1/${route}`, url);
-  const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
-  const request = { method: "POST", headers, body: JSON.stringify(fields) };
+  const body = JSON.stringify(fields);
   // The server may hang up on a large request, which would look like an outage.
-  if (request.body.length > 65536) throw new Permanent("the result is too large");
+  if (body.length > 65536) throw new Permanent("the result is too large");
   let response, reply;
   for (;;) {
     try {
-      response = await fetch(target, { ...request, signal: AbortSignal.timeout(90000) });
-      reply = await response.json();
-      if (response.status < 500) break;
+      response = await post(route, body);
+      reply = await json(response);
+      if (response.statusCode < 500) break;
       console.error(`${route}: ${reply.error}`);
     } catch (error) {
-      console.error(`${route}: ${error.cause ?? error}`);
+      console.error(`${route}: ${error}`);
     }
     await sleep(1000);
   }
-  if (response.ok) return reply;
+  if (response.statusCode === 200) return reply;
   throw new (["stale", "gone"].includes(reply.code) ? LeaseLost : Permanent)(reply.error);
 }
 

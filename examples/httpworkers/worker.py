@@ -1,18 +1,18 @@
-"""A worker for `holdfast serve`. Usage: python3 worker.py http://HOST:PORT TOKEN_FILE QUEUE"""
+"""A worker for `holdfast serve`. Usage: python3 worker.py SOCKET TOKEN_FILE QUEUE"""
 
 import http.client
 import json
 import os
 import pathlib
 import re
+import socket
 import sys
 import threading
 import time
-import urllib.parse
 
-if len(sys.argv) != 4 or not sys.argv[1].startswith("http://"):
+if len(sys.argv) != 4:
     sys.exit(__doc__)
-URL, TOKEN_FILE, QUEUE = sys.argv[1:]
+SOCKET, TOKEN_FILE, QUEUE = sys.argv[1:]
 TOKEN = pathlib.Path(TOKEN_FILE).read_text().strip()
 LEASE_MS = int(os.environ.get("LEASE_MS", 30000))
 if hasattr(sys, "set_int_max_str_digits"):
@@ -25,6 +25,15 @@ class Permanent(Exception):
 
 class LeaseLost(Exception):
     """The message no longer belongs to this worker."""
+
+
+class UnixConnection(http.client.HTTPConnection):
+    """Unlike a port, the socket cannot be taken over by a program that wants the token."""
+
+    def connect(self):
+        self.sock = socket.socket(socket.AF_UNIX)
+        self.sock.settimeout(90)
+        self.sock.connect(SOCKET)
 
 
 def handle(message, stop):
@@ -46,7 +55,7 @@ def call(route, **fields):
         raise Permanent("the result is too large")
     headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
     while True:
-        conn = http.client.HTTPConnection(urllib.parse.urlsplit(URL).netloc, timeout=90)
+        conn = UnixConnection("localhost")
         try:
             conn.request("POST", f"/v1/{route}", body, headers)
             response = conn.getresponse()

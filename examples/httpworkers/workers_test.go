@@ -5,6 +5,7 @@ package httpworkers
 import (
 	"bufio"
 	"encoding/json"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -103,7 +104,7 @@ func start(t *testing.T, interpreter, script string) *fixture {
 	f := &fixture{t: t, token: filepath.Join(t.TempDir(), "token")}
 	f.store, f.dir = exampletest.NewStore(t)
 	f.startServer()
-	proxy := httptest.NewServer(&httputil.ReverseProxy{
+	proxy := httptest.NewUnstartedServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			if r.In.ContentLength > 65536 {
 				panic(http.ErrAbortHandler) // as the server may
@@ -122,9 +123,15 @@ func start(t *testing.T, interpreter, script string) *fixture {
 		},
 		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
 	})
+	socket := filepath.Join(t.TempDir(), "s")
+	l, err := net.Listen("unix", socket)
+	exampletest.Check(t, err)
+	proxy.Listener.Close()
+	proxy.Listener = l
+	proxy.Start()
 	t.Cleanup(proxy.Close)
 	t.Setenv("LEASE_MS", "600") // a late extension is harmless, because nobody else claims
-	exampletest.Start(t, exec.Command(interpreter, script, proxy.URL, f.token, "q"))
+	exampletest.Start(t, exec.Command(interpreter, script, socket, f.token, "q"))
 	return f
 }
 

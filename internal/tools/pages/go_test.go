@@ -25,7 +25,8 @@ var importable = strings.Fields(`
 	example.com/holdfast/otelholdfast example.com/holdfast/queue
 	example.com/holdfast/engine/memory example.com/holdfast/engine/redis
 	example.com/holdfast/engine/sqlite example.com/holdfast/engine/storeurl
-	example.com/holdfast/v2 example.com/holdfast/worker`)
+	example.com/holdfast/v2 example.com/holdfast/worker example.com/holdfast/web
+	example.com/holdfast/web/prom github.com/prometheus/client_golang/prometheus`)
 
 func (b block) isProgram() bool {
 	_, err := parser.ParseFile(token.NewFileSet(), "", b.code, parser.PackageClauseOnly)

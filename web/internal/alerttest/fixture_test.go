@@ -20,13 +20,12 @@ import (
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/web"
-	"example.com/holdfast/web/internal/webtest"
 )
 
 // A fixture is a server and a store with one idle queue, "q".
 type fixture struct {
 	t      *testing.T
-	store  web.Store
+	store  queue.Store
 	server *httptest.Server
 
 	offset  atomic.Int64      // of the memory engine's clock
@@ -35,13 +34,9 @@ type fixture struct {
 	replica *redistest.Server
 }
 
-type memoryStore struct {
-	*memory.Store
-}
-
 func onMemory(f *fixture) {
 	now := func() time.Time { return time.Now().Add(time.Duration(f.offset.Load())) }
-	f.serve(memoryStore{Store: memory.New(&memory.Options{Now: now})}, nil)
+	f.serve(memory.New(&memory.Options{Now: now}), nil)
 }
 
 func onFile(f *fixture) {
@@ -69,17 +64,20 @@ func onReplicatedRedis(f *fixture) {
 	f.serve(f.create(f.primary.URL("alerts")+"&replicas=1"), nil)
 }
 
-func (f *fixture) create(url string) web.Store {
+func (f *fixture) create(url string) queue.Store {
 	store, err := storeurl.Create(f.t.Context(), url, nil)
 	check(f.t, err)
 	f.t.Cleanup(func() { store.Close() })
 	return store
 }
 
-func (f *fixture) serve(store web.Store, reader queue.Store) {
+func (f *fixture) serve(store queue.Store, reader queue.Store) {
 	f.store = store
 	check(f.t, store.Ack(f.t.Context(), f.claimed(queue.Message{})))
-	f.server = httptest.NewServer(web.New(web.Config{Store: store, Reader: reader, Token: "unused", MetricsOpen: true, Classify: webtest.Classify}))
+	handler, err := web.New(store, web.Options{Authorize: web.Allow(web.ReadOnly), Reader: reader})
+	check(f.t, err)
+	f.t.Cleanup(handler.Close)
+	f.server = httptest.NewServer(handler)
 	f.t.Cleanup(f.server.Close)
 }
 

@@ -51,7 +51,8 @@ func newBrowser(t *testing.T) *browser {
 	t.Cleanup(func() { _ = os.RemoveAll(home) })
 	ctx, stopBrowser := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(exe), chromedp.DisableGPU, chromedp.Flag("no-proxy-server", true),
-		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // Chromium cannot sandbox root
+		chromedp.Flag("host-resolver-rules", "MAP jobs.test 127.0.0.1"), // an origin that is not a secure context
+		chromedp.Flag("no-sandbox", os.Geteuid() == 0),                  // Chromium cannot sandbox root
 		chromedp.StartTimeout(2*time.Minute), chromedp.Env("HOME="+home, "XDG_CONFIG_HOME="+home, "XDG_CACHE_HOME="+home))...)
 	t.Cleanup(stopBrowser)
 	ctx, closeBrowser := chromedp.NewContext(ctx)

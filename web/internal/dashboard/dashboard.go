@@ -1,4 +1,4 @@
-// Package dashboard serves the web interface of "holdfast serve".
+// Package dashboard serves the web interface.
 //
 // The interface is a Preact application that uses only the public HTTP API. Its
 // ES modules are embedded and served as written, with no build step:
@@ -30,11 +30,11 @@ var contentTypes = map[string]string{
 	".txt":  "text/plain",
 }
 
-// Register serves the dashboard at / and its files under /assets/. They contain
-// no data from the store, so they need no token.
-func Register(mux *http.ServeMux) {
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { serve(w, r, "assets/index.html") })
-	mux.HandleFunc("GET /assets/", func(w http.ResponseWriter, r *http.Request) { serve(w, r, r.URL.Path[1:]) })
+// Register passes the patterns and handlers of the dashboard to handle: the page
+// at / and its files under /assets/. They contain no data from the store.
+func Register(handle func(pattern string, h http.Handler)) {
+	handle("GET /{$}", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(w, r, "assets/index.html") }))
+	handle("GET /assets/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(w, r, r.URL.Path[1:]) }))
 }
 
 func serve(w http.ResponseWriter, r *http.Request, name string) {

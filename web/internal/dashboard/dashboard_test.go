@@ -3,22 +3,25 @@
 package dashboard_test
 
 import (
-	"net"
 	"net/http"
 	"net/http/httptest"
-	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 
 	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/webserver"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/web"
-	"example.com/holdfast/web/internal/webtest"
 )
 
 const token = "dashboard-test-token-0123456789"
+
+func TestMain(m *testing.M) {
+	reexec.Main(m, map[string]func([]string) error{"serve": serveProcess})
+}
 
 func TestDashboard(t *testing.T) {
 	chromium := newBrowser(t)
@@ -36,6 +39,10 @@ func TestDashboard(t *testing.T) {
 		"payloads":        testPayloads,
 		"untrusted text":  testUntrustedText,
 		"session":         testSession,
+		"port takeover":   testPortTakeover,
+		"mounted":         testMounted,
+		"read-only":       testReadOnly,
+		"proxy":           testProxy,
 		"server errors":   testServerErrors,
 		"keyboard":        testKeyboard,
 		"late response":   testLateResponse,
@@ -48,35 +55,29 @@ func TestDashboard(t *testing.T) {
 	}
 }
 
-type store struct {
-	queue.Store
-}
-
-func (store) ID() string { return "5f2c81d0" }
-
 // A page is a tab that is logged in to its own server, which starts empty.
 type page struct {
 	*browser
 	store    queue.Store
-	server   *web.Server
+	server   *webserver.Server
 	url      string
 	override atomic.Pointer[http.ServeMux]
 }
 
+func newServer(store queue.Store) *webserver.Server {
+	return must(webserver.New(store, webserver.Config{Token: token, Web: web.Options{Location: "/srv/jobs"}}))
+}
+
 func newPage(t *testing.T, chromium *browser) *page {
 	p := &page{store: memory.New(nil)}
-	p.server = web.New(web.Config{Store: store{Store: p.store}, Location: "/srv/jobs", Token: token, Classify: webtest.Classify})
-	var serving sync.WaitGroup // only Serve samples the history
-	serving.Go(func() { check(p.server.Serve(t.Context(), must(net.Listen("tcp", "127.0.0.1:0")))) })
-	t.Cleanup(serving.Wait)
-
+	p.server = newServer(p.store)
+	t.Cleanup(p.server.Close)
 	p.restore()
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.override.Load().ServeHTTP(w, r) }))
 	t.Cleanup(front.Close)
-	p.url = front.URL
+	p.url = front.URL + "/"
 	p.browser = newTab(t, chromium.ctx)
-	run(p.browser, chromedp.Navigate(p.url))
-	p.logIn(token)
+	run(p.browser, chromedp.Navigate(p.url+p.server.LoginLink(web.ReadWrite)))
 	p.see("[data-card=Queues] .empty")
 	return p
 }
@@ -91,16 +92,10 @@ func (p *page) intercept(pattern string, handler http.HandlerFunc) {
 
 func (p *page) restore() { p.intercept("/v1/", p.server.ServeHTTP) }
 
-func (p *page) logIn(token string) {
-	p.t.Helper()
-	p.fill("#token", token)
-	p.press("Enter")
-}
-
 // visit opens a view, refreshes the status and waits for the view to load.
 func (p *page) visit(view string) {
 	p.t.Helper()
-	eval[any](p.browser, `import("/assets/lib/resource.js").then((m) => { location.hash = %q; m.refresh() })`, "#/"+view)
+	eval[any](p.browser, `import("./assets/lib/resource.js").then((m) => { location.hash = %q; m.refresh() })`, "#/"+view)
 	p.wait(`$("h1") && !$(".loading, dialog")`)
 }
 

@@ -22,7 +22,7 @@ func testIncident(p *page) {
 	seedIncident(p.store, scale)
 
 	p.visit("overview")
-	p.see(".sidebar", p.server.Location)
+	p.see(".sidebar", "/srv/jobs")
 	p.see(".totals .failed", p.number(5*scale))
 	p.see("tbody tr:first-child", "emails")
 	p.fill(".filter input", "remind")
@@ -129,7 +129,9 @@ func testBulkConfirmation(p *page) {
 		p.t.Fatal("a double click confirmed the purge")
 	}
 
-	p.intercept("/v1/", web.New(p.server.Config).ServeHTTP) // a restart
+	restarted := must(web.New(p.store, web.Options{Authorize: web.Allow(web.ReadWrite)}))
+	defer restarted.Close()
+	p.intercept("/v1/", restarted.ServeHTTP)
 	p.click("dialog [type=submit]", "Purge 1")
 	p.see("dialog [data-code=no_selection]")
 	p.click("dialog [type=submit]", "")

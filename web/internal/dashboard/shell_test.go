@@ -6,31 +6,9 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/chromedp/chromedp"
-
 	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
-
-func testSession(p *page) {
-	enqueue(p.store, "jobs", "job", 1, 0)
-	p.visit("messages")
-	p.click("[data-row]", "job-00000")
-	p.see("pre", "locale")
-	p.reload()
-	p.see("pre", "locale")
-	p.wait(`!JSON.stringify([location.href, document.cookie, localStorage, document.body.outerHTML]).includes(%q)`, token)
-
-	other := newTab(p.t, p.ctx)
-	run(other, chromedp.Navigate(eval[string](p.browser, "location.href")))
-	other.see("pre", "locale")
-	other.click("[aria-label='Log out']", "")
-
-	p.logIn("wrong")
-	p.see("[data-code=unauthorized]")
-	p.logIn(token)
-	p.see("pre", "locale")
-}
 
 func testServerErrors(p *page) {
 	enqueue(p.store, "jobs", "job", 1, 0)

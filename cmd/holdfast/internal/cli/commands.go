@@ -41,8 +41,8 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		enqueue.Command, work.Command, status.WaitCommand, enqueue.PeriodicCommand,
 		outcome.CancelCommand, outcome.RunNowCommand)
 	group("Inspect queues",
-		status.Command, status.HealthCommand, serve.Command, top.Command, inspect.LsCommand,
-		inspect.ShowCommand, inspect.PeekCommand, outcome.Command, outcome.ChildrenCommand)
+		status.Command, status.HealthCommand, serve.Command, serve.LoginCommand, top.Command,
+		inspect.LsCommand, inspect.ShowCommand, inspect.PeekCommand, outcome.Command, outcome.ChildrenCommand)
 	group("Handle failures",
 		deadletter.FailedCommand, deadletter.ReprocessCommand)
 	group("Process messages by hand",

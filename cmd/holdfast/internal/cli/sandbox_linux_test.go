@@ -130,7 +130,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	for _, c := range newRoot(session.New(strings.NewReader(""), &out, &errs)).Commands() {
 		switch name := c.Name(); {
 		case !c.IsAvailableCommand(), name == "demo", name == "work", name == "help": // demo and work start processes
-		case name == "serve": // see serveAsProcess
+		case name == "serve", name == "login": // see serveAsProcess
 		case !seen[name]:
 			t.Errorf("%s was not run under the filter", name)
 		}

@@ -73,6 +73,13 @@ func serveAsProcess(t *testing.T, command func(args ...string) *exec.Cmd) {
 					t.Errorf("%s: got %s, want it to contain %s", c.path, got, c.want)
 				}
 			}
+			login := command("login", "--token-file", tokenFile)
+			if name == "unix" {
+				login.Args = append(login.Args, how...)
+			}
+			if out, err := login.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("#login=")) {
+				t.Errorf("login: %v: %s", err, out)
+			}
 			if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 				t.Fatal(err)
 			}

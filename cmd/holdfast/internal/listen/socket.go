@@ -132,3 +132,16 @@ func clearSocket(path string) error {
 	}
 	return os.Remove(path)
 }
+
+// DialUnix connects to a socket that belongs to the current user. In a shared
+// directory, another user could otherwise listen there to collect a token.
+func DialUnix(path string) (net.Conn, error) {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return nil, err
+	}
+	if owner, ok := info.Sys().(*syscall.Stat_t); ok && int(owner.Uid) != os.Geteuid() {
+		return nil, fmt.Errorf("%s belongs to another user", path)
+	}
+	return net.Dial("unix", path)
+}

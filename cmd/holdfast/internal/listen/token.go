@@ -25,13 +25,13 @@ const (
 // random bits, and reports that it did. The caller adds the file name to
 // errors.
 func Token(name string) (token string, created bool, err error) {
-	token, err = readToken(name)
+	token, err = ReadToken(name)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return token, false, err
 	}
 	token, err = makeToken(name)
 	if errors.Is(err, fs.ErrExist) { // another server was first
-		token, err = readToken(name)
+		token, err = ReadToken(name)
 		return token, false, err
 	}
 	return token, err == nil, err
@@ -58,7 +58,8 @@ func makeToken(name string) (string, error) {
 	return token, nil
 }
 
-func readToken(name string) (string, error) {
+// ReadToken is like [Token], but does not create the file.
+func ReadToken(name string) (string, error) {
 	// O_NONBLOCK keeps a FIFO at this path from blocking the open.
 	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {

@@ -39,13 +39,14 @@ function Dashboard() {
 }
 
 function App() {
-  const { token, rejected } = session.use();
-  return token
+  const { id, state } = session.use();
+  if (state === "opening") return null;
+  return state === "open"
     ? html`
-        <${Dashboard} />
+        <${Dashboard} key=${id} />
       `
     : html`
-        <${Login} rejected=${rejected} />
+        <${Login} state=${state} />
       `;
 }
 

@@ -13,17 +13,18 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"example.com/holdfast/cmd/holdfast/internal/listen"
 	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/internal/errcode"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
 	holdfast "example.com/holdfast/v2"
-	"example.com/holdfast/web"
 )
 
 func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
@@ -155,10 +156,16 @@ func TestReference(t *testing.T) {
 	documented := map[string]bool{}
 	row := regexp.MustCompile(`(?m)^\|(\w+)\|(?:([\w.]*)\|)??(\d)\|(\d{3})?`)
 	for _, m := range row.FindAllStringSubmatch(strings.NewReplacer("`", "", " ", "", "v2.", "holdfast.").Replace(string(page)), -1) {
-		code, sentinel, exit, status := m[1], m[2], int(m[3][0]-'0'), m[4]
+		code, sentinel, status := m[1], m[2], m[4]
 		documented[code+m[3]] = true
-		if !bytes.Contains(table, fmt.Appendf(nil, "%s, %q,", sentinel, code)) || status != "" && status != fmt.Sprint(web.StatusOf(code, exit)) {
+		if !bytes.Contains(table, fmt.Appendf(nil, "%s, %q,", sentinel, code)) {
 			t.Errorf("wrong row: %s", m[0])
+		}
+		if status != "" {
+			err := errorWith(code)
+			if gotCode, gotStatus := errcode.Of(err); gotCode != code || fmt.Sprint(gotStatus) != status {
+				t.Errorf("over HTTP, %v is %s with status %d; the row is %s", err, gotCode, gotStatus, m[0])
+			}
 		}
 	}
 	for _, k := range Kinds {
@@ -166,4 +173,17 @@ func TestReference(t *testing.T) {
 			t.Errorf("%s with exit code %d is undocumented, or hidden by %s", k.Code, k.Exit, got.Code)
 		}
 	}
+}
+
+// errorWith returns an error that an open store can report with this code.
+func errorWith(code string) error {
+	if code == "stale_lock" {
+		return &holdfast.StaleLockError{}
+	}
+	for _, k := range slices.Backward(Kinds) {
+		if k.Code == code {
+			return k.Err
+		}
+	}
+	return nil
 }

@@ -14,6 +14,8 @@ import (
 type Server struct {
 	t          testing.TB
 	URL, Token string
+	TokenFile  string
+	Session    string // of a browser
 	Client     http.Client
 }
 
@@ -30,6 +32,7 @@ func (s *Server) Request(path, body string) string {
 		s.t.Fatal(err)
 	}
 	r.Header.Set("Authorization", "Bearer "+s.Token)
+	r.Header.Set("Holdfast-Session", s.Session)
 	r.Header.Set("Content-Type", "application/json")
 	resp, err := s.Client.Do(r)
 	if err != nil {
@@ -51,12 +54,14 @@ func Connect(t testing.TB, line, tokenFile string) *Server {
 	t.Helper()
 	notice := Decode[struct {
 		Serving string `json:"serving"`
+		Socket  string `json:"socket"`
 		Token   string `json:"token_file"`
+		Link    string `json:"login_link"`
 	}](t, line)
 	token, err := os.ReadFile(tokenFile)
 	if err != nil || notice.Token != tokenFile {
 		t.Fatalf("%s: %v", line, err)
 	}
-	return &Server{t: t, URL: strings.TrimSuffix(notice.Serving, "/"), Token: strings.TrimSpace(string(token)),
+	return &Server{t: t, URL: strings.TrimSuffix(notice.Serving, "/"), Token: strings.TrimSpace(string(token)), TokenFile: tokenFile,
 		Client: http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
 }

@@ -1,5 +1,5 @@
 //go:build unix
 
-// Package serve implements the serve command on top of package web. It imports
-// no other command package.
+// Package serve implements the serve and login commands on top of package
+// webserver.
 package serve

@@ -3,12 +3,10 @@
 package serve
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"net"
-	"os"
-	"path/filepath"
-	"syscall"
+	"net/url"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,9 +15,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
-	"example.com/holdfast/cmd/holdfast/internal/listen"
 	"example.com/holdfast/internal/autocollect"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/webserver"
 	"example.com/holdfast/web"
 )
 
@@ -31,11 +29,12 @@ const maxConnections = 1 << 16
 
 // serveFlags holds the command's flags.
 type serveFlags struct {
-	listen, unix, tokenFile string
-	metricsOpen             bool
-	connections             int
-	collectEvery            time.Duration
-	maxWait                 time.Duration
+	listen, unix, url        string
+	tokenFile, readTokenFile string
+	metricsOpen              bool
+	connections              int
+	collectEvery             time.Duration
+	maxWait                  time.Duration
 }
 
 // Command returns the serve command.
@@ -45,31 +44,45 @@ func Command(sess *session.Session) *cobra.Command {
 		Use:   "serve",
 		Short: "Serve the dashboard, HTTP API and metrics",
 		Long: `Serve the web dashboard, the JSON API and Prometheus /metrics until interrupted.
-Open the printed address in a browser and sign in with the token. API clients
-send it as "Authorization: Bearer TOKEN". /healthz needs no token, and returns
-503 while the store cannot serve calls.
+Open the printed link in a browser. It logs you in once; "holdfast login" prints
+another. Browser sessions end when the server stops.
 
-The token is read from --token-file, which is created if it is missing. Traffic
-is not encrypted, so the server listens only on a loopback address or a Unix
-socket. Use an SSH tunnel to reach it from another machine.`,
+API clients send the token in --token-file as "Authorization: Bearer TOKEN". The
+token in --read-token-file cannot change anything: give that one to Prometheus.
+Missing token files are created. /healthz needs no token, and returns 503 while
+the store cannot serve calls.
+
+Traffic is not encrypted, so the server listens only on a loopback address and a
+Unix socket. Use an SSH tunnel or a reverse proxy to reach it from elsewhere.
+Local workers should use the socket: any program can take over a port while the
+server is down, and would receive their token.`,
 		Example: `  holdfast serve
-  holdfast serve --listen 127.0.0.1:8080 --token-file ./token --metrics-open`,
+  holdfast serve --listen 127.0.0.1:8080 --url https://example.com/jobs/
+  holdfast serve --unix ./jobs.sock --token-file ./token --read-token-file ./read-token`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			set := cmd.Flags().Changed
 			switch {
 			case set("token-file") && f.tokenFile == "":
 				return clierr.Usagef("--token-file is empty: name the file")
-			case set("unix") && set("listen"):
-				return clierr.Usagef("give --listen or --unix, not both")
+			case set("read-token-file") && f.readTokenFile == "":
+				return clierr.Usagef("--read-token-file is empty: name the file")
+			case set("listen") && f.listen == "":
+				return clierr.Usagef("--listen is empty: name the address")
+			case set("url") && !validURL(f.url):
+				return clierr.Usagef("--url must be an http or https address without a password, query or fragment")
 			case set("unix") && f.unix == "":
 				return clierr.Usagef("--unix is empty: name the socket")
 			case f.connections < 2 || f.connections > maxConnections:
 				return clierr.Usagef("--max-connections %d: must be 2 to %d", f.connections, maxConnections)
 			case f.collectEvery < 0 || f.collectEvery > rules.MaxLease:
 				return clierr.Usagef("--collect-every %s: must be from 0 to %s", f.collectEvery, rules.MaxLease)
-			case f.metricsOpen && f.unix != "":
-				return clierr.Usagef("use --metrics-open or --unix, not both")
+			}
+			if set("unix") && !set("listen") {
+				f.listen = ""
+			}
+			if f.metricsOpen && f.listen == "" {
+				return clierr.Usagef("--metrics-open needs a port: add --listen, or omit --unix")
 			}
 			if err := status.CheckMaxWait(f.maxWait); err != nil {
 				return err
@@ -85,44 +98,50 @@ socket. Use an SSH tunnel to reach it from another machine.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.listen, "listen", defaultListen, "loopback `ADDRESS` to listen on; port 0 picks a free port")
-	flags.StringVar(&f.unix, "unix", "", "listen on the Unix socket at `PATH` instead")
-	flags.StringVar(&f.tokenFile, "token-file", "", "`FILE` with the access token (default: holdfast/token in your config directory)")
+	flags.StringVar(&f.unix, "unix", "", "`PATH` of the Unix socket; without --listen, open no port (default: the token file plus .sock)")
+	flags.StringVar(&f.url, "url", "", "the dashboard's `URL` behind a proxy or tunnel, for login links")
+	tokenFileFlag(flags, &f.tokenFile)
+	flags.StringVar(&f.readTokenFile, "read-token-file", "", "`FILE` with a second token that can only read")
 	status.MaxWaitFlag(flags, &f.maxWait)
-	flags.IntVar(&f.connections, "max-connections", web.DefaultMaxConnections, "accept `N` connections at once; half may wait for messages")
-	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "serve /metrics without the token")
+	flags.IntVar(&f.connections, "max-connections", webserver.DefaultMaxConnections, "accept `N` connections each on the port and the socket; half may wait for messages")
+	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "serve /metrics without a token")
 	flags.DurationVar(&f.collectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
 	return cmd
 }
 
 func serve(ctx context.Context, sess *session.Session, s, reader session.Store, f serveFlags) (err error) {
-	if f.tokenFile == "" {
-		if f.tokenFile, err = defaultTokenFile(); err != nil {
-			return clierr.With(err, clierr.Details{External: true, Advice: "choose a file with --token-file"})
-		}
+	config := webserver.Config{
+		Web:            web.Options{Reader: reader, Location: sess.Location(), StoreFlags: sess.StoreFlags(), MaxWait: f.maxWait},
+		MetricsOpen:    f.metricsOpen,
+		MaxConnections: f.connections,
 	}
-	token, created, err := listen.Token(f.tokenFile)
-	if err != nil {
-		return clierr.FileError(f.tokenFile, err)
-	}
-	l, where, err := openListener(f)
+	loginCommand := f.loginCommand()
+	f.tokenFile, err = tokenFileOrDefault(f.tokenFile)
 	if err != nil {
 		return err
 	}
-	if created {
-		sess.Note("token", "created an access token in %s", f.tokenFile)
+	config.Token, config.ReadToken, err = loadTokens(sess, f)
+	if err != nil {
+		return err
 	}
-	if sess.JSON {
-		sess.PrintJSON(struct {
-			Serving string `json:"serving"`
-			Token   string `json:"token_file"`
-		}{where, f.tokenFile})
-	} else {
-		sess.Printf("serving %s at %s\n", display.Printable(sess.Location()), where)
-		if f.unix == "" {
-			sess.Printf("open that address in a browser for the dashboard; press Ctrl-C to stop\n")
-		}
-		sess.Printf("to see the access token, run: %s\n", sess.Suggest("cat %s", f.tokenFile))
+	at, err := openListeners(sess, f)
+	if err != nil {
+		return err
 	}
+	defer at.close()
+	config.URL = cmp.Or(f.url, at.url)
+	if config.URL != "" && !strings.HasSuffix(config.URL, "/") {
+		config.URL += "/"
+	}
+	server, err := webserver.New(s, config)
+	if err != nil {
+		return err
+	}
+	link := ""
+	if config.URL != "" {
+		link = server.LoginLink(web.ReadWrite)
+	}
+	announce(sess, at, f.tokenFile, link, loginCommand)
 	sess.Flush() // cli.Run reports write errors
 	if f.collectEvery > 0 {
 		stop := autocollect.Start(ctx, s, autocollect.Options{Every: f.collectEvery, Report: func(freed int64, err error) {
@@ -134,45 +153,49 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 		}})
 		defer stop()
 	}
-	server := web.New(web.Config{
-		Store: s, Reader: reader, Token: token, MetricsOpen: f.metricsOpen, MaxConnections: f.connections,
-		Location: sess.Location(), StoreFlags: sess.StoreFlags(), MaxWait: f.maxWait,
-		Classify: func(err error) (string, int) {
-			k := clierr.KindOf(err)
-			return k.Code, k.Exit
-		},
-	})
-	return server.Serve(ctx, l)
+	return server.Serve(ctx, at.all...)
 }
 
-// openListener returns the listener and its URL.
-func openListener(f serveFlags) (net.Listener, string, error) {
+// announce prints where the server listens and how to get access.
+func announce(sess *session.Session, at listeners, tokenFile, link, loginCommand string) {
+	where := cmp.Or(at.url, "unix:"+at.socket)
+	if sess.JSON {
+		sess.PrintJSON(struct {
+			Serving string `json:"serving"`
+			Socket  string `json:"socket,omitempty"`
+			Token   string `json:"token_file"`
+			Link    string `json:"login_link,omitempty"`
+		}{where, at.socket, tokenFile, link})
+		return
+	}
+	sess.Printf("serving %s at %s; press Ctrl-C to stop\n", display.Printable(sess.Location()), display.Printable(where))
+	if link != "" {
+		sess.Printf("open the dashboard with this link, which works once, within %.0f minutes:\n\n  %s\n\n", webserver.LinkLifetime.Minutes(), link)
+	}
+	if at.socket != "" && link != "" {
+		sess.Printf("for another link, run: %s\n", loginCommand)
+	}
+	if at.socket != "" {
+		sess.Printf("workers connect to %s with the token in %s\n", display.Printable(at.socket), display.Printable(tokenFile))
+	}
+}
+
+// loginCommand returns the command that gets a link from this server.
+func (f serveFlags) loginCommand() string {
+	command := "holdfast login"
+	if f.tokenFile != "" {
+		command += " --token-file " + display.ShellQuote(f.tokenFile)
+	}
 	if f.unix != "" {
-		l, err := listen.Unix(f.unix)
-		return l, "unix:" + f.unix, listenError(err)
+		command += " --unix " + display.ShellQuote(f.unix)
 	}
-	l, err := listen.TCP(f.listen)
-	if err != nil {
-		return nil, "", listenError(err)
-	}
-	return l, "http://" + l.Addr().String() + "/", nil
+	return command
 }
 
-// listenError marks err as external to the store and adds advice.
-func listenError(err error) error {
-	f := clierr.Details{External: true}
-	if errors.Is(err, syscall.EADDRINUSE) {
-		f.Advice = "stop the other server, or choose another address with --listen or --unix"
+func validURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.User != nil || strings.ContainsAny(text, "?#") {
+		return false
 	}
-	return clierr.With(err, f)
-}
-
-// defaultTokenFile returns the user's token file and creates its directory.
-func defaultTokenFile() (string, error) {
-	dir, err := os.UserConfigDir()
-	if err != nil {
-		return "", err
-	}
-	dir = filepath.Join(dir, "holdfast")
-	return filepath.Join(dir, "token"), os.MkdirAll(dir, 0o700)
+	return u.Scheme == "http" || u.Scheme == "https"
 }

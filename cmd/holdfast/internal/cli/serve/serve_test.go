@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,14 +19,17 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/listen"
-	"example.com/holdfast/web"
 )
 
 // startServer runs serve in this process. end stops it and returns its exit
 // code.
 func startServer(s *clitest.Runner, args ...string) (server *clitest.Server, end func() clitest.Result) {
 	s.T.Helper()
-	tokenFile := filepath.Join(s.T.TempDir(), "token")
+	return startServerWith(s, filepath.Join(s.T.TempDir(), "token"), args...)
+}
+
+func startServerWith(s *clitest.Runner, tokenFile string, args ...string) (server *clitest.Server, end func() clitest.Result) {
+	s.T.Helper()
 	r, w := io.Pipe()
 	ctx, cancel := context.WithCancel(context.Background())
 	var errs strings.Builder
@@ -103,7 +107,7 @@ func TestServe(t *testing.T) {
 	if got := server.Request("/v1/ack", `{"receipt":"`+receipt+`"}`); !strings.HasPrefix(got, "409") || !strings.Contains(got, `"code":"stale"`) {
 		t.Errorf("a late ack: %s", got)
 	}
-	if got := server.Request("/metrics", ""); !strings.Contains(got, `holdfast_queue_processing_messages{queue="mail"} 1`) || strings.Contains(got, "holdfast_handle_commits_total 0") {
+	if got := server.Request("/metrics", ""); !strings.Contains(got, `holdfast_queue_processing_messages{queue="mail"} 1`) || !regexp.MustCompile(`(?m)^holdfast_handle_commits_total [1-9]`).MatchString(got) {
 		t.Errorf("metrics: %s", got)
 	}
 	token := server.Token
@@ -149,6 +153,9 @@ func TestServeRefuses(t *testing.T) {
 	if err := os.WriteFile(open, []byte("a-token-that-all-may-read-0123"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	if _, _, err := listen.Token(token); err != nil {
+		t.Fatal(err)
+	}
 	taken, err := listen.TCP("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +173,8 @@ func TestServeRefuses(t *testing.T) {
 		args []string
 	}{
 		{clierr.ExitUsage, "usage", []string{"--token-file", ""}},
-		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--listen", "127.0.0.1:0", "--unix", "s"}},
+		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--read-token-file", token}},
+		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--url", "example.com/jobs"}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--unix", ""}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--unix", "s", "--metrics-open"}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "extra"}},
@@ -192,12 +200,49 @@ func TestServeRefuses(t *testing.T) {
 	}
 }
 
-// The server's error codes do not collide with the command's.
-func TestServeCodes(t *testing.T) {
-	for _, k := range clierr.Kinds {
-		if _, both := web.Codes[k.Code]; both {
-			t.Errorf("the command and the server both define the code %s", k.Code)
+// The link comes through the socket, and leads to the address of --url.
+func TestLogin(t *testing.T) {
+	s := clitest.NewStore(t)
+	socket := filepath.Join(t.TempDir(), "s")
+	readToken := filepath.Join(t.TempDir(), "read")
+	server, end := startServer(s, "--unix", socket, "--read-token-file", readToken, "--url", "https://example.com/jobs")
+	for want, args := range map[string][]string{
+		`"read_only":false`: {"--token-file", server.TokenFile},
+		`"read_only":true`:  {"--token-file", server.TokenFile, "--read-only"},
+		`"read_only":true,`: {"--token-file", readToken},
+	} {
+		link := s.Must(append([]string{"login", "--unix", socket}, args...)...)
+		secret, ok := strings.CutPrefix(strings.TrimSpace(link), "https://example.com/jobs/#login=")
+		if !ok {
+			t.Fatalf("login printed %q", link)
 		}
+		browser := *server
+		browser.Token, browser.Session = "", secret
+		browser.Session = clitest.Decode[struct {
+			Session string `json:"session"`
+		}](t, browser.Request("/session/open", " ")).Session
+		if got := browser.Request("/v1/status", ""); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", args, got, want)
+		}
+	}
+	end()
+	s.Refused(clierr.ExitIO, "io", "login", "--unix", socket, "--token-file", readToken)
+}
+
+func TestServersShareATokenFile(t *testing.T) {
+	s := clitest.NewStore(t)
+	token := filepath.Join(t.TempDir(), "token")
+	if _, _, err := listen.Token(token); err != nil {
+		t.Fatal(err)
+	}
+	other, err := listen.Unix(token + ".sock")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	_, end := startServerWith(s, token)
+	if got := end(); got.Code != clierr.ExitDone || !strings.Contains(got.Err, `"code":"socket"`) {
+		t.Errorf("got %+v, want a note that there is no socket", got)
 	}
 }
 

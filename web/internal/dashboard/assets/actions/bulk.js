@@ -2,6 +2,7 @@
 // count in the dialog is exact and later failures are never included.
 
 import {
+  ChangeButton,
   closeDialog,
   Dialog,
   notify,
@@ -171,11 +172,11 @@ function Bulk({ operation, filter, description, onDone }) {
 export const BulkButtons = ({ suffix = "", ...props }) =>
   operations.map(
     (operation) => html`
-      <button
+      <${ChangeButton}
         class=${operation.danger && "danger"}
         onClick=${() => openDialog(Bulk, { operation, ...props })}
       >
         ${`${operation.verb} ${suffix}`}
-      </button>
+      <//>
     `,
   );

@@ -1,4 +1,4 @@
-import { Confirm, ConfirmButton, openDialog } from "../components/dialog.js";
+import { ChangeButton, Confirm, ConfirmButton, openDialog } from "../components/dialog.js";
 import { post } from "../lib/api.js";
 import { duration, durationPattern, parseDuration } from "../lib/format.js";
 import { html } from "../lib/html.js";
@@ -78,10 +78,10 @@ function EditLimits({ queue: { name: queue, settings } }) {
 }
 
 export const LimitsButton = ({ queue }) => html`
-  <button
+  <${ChangeButton}
     aria-label="Edit limits of ${queue.name}"
     onClick=${() => openDialog(EditLimits, { queue })}
   >
     Edit limits
-  </button>
+  <//>
 `;

@@ -6,6 +6,7 @@ import { Card } from "./page.js";
 const maxCharacters = 50000;
 
 export function Copy({ text, label = "Copy" }) {
+  if (!navigator.clipboard) return null; // it needs HTTPS or localhost
   const copy = () =>
     navigator.clipboard.writeText(text).then(
       () => notify("Copied."),

@@ -2,6 +2,7 @@
 
 import { html, shared, useLayoutEffect, useRef, useState } from "../lib/html.js";
 import { refresh } from "../lib/resource.js";
+import { readOnly } from "../lib/session.js";
 import { Alert } from "./feedback.js";
 
 const current = shared(null);
@@ -111,12 +112,15 @@ export function useClosed() {
   return closed;
 }
 
+/** A button that leads to a change of the store. Read-only users do not see it. */
+export const ChangeButton = (props) =>
+  !readOnly.use() &&
+  html`
+    <button type="button" ...${props} />
+  `;
+
 export const ConfirmButton = (props) => html`
-  <button
-    type="button"
-    class=${props.danger && "danger"}
-    onClick=${() => openDialog(Confirm, props)}
-  >
+  <${ChangeButton} class=${props.danger && "danger"} onClick=${() => openDialog(Confirm, props)}>
     ${props.label}
-  </button>
+  <//>
 `;

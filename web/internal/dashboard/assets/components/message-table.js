@@ -1,6 +1,7 @@
 import { number } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { messageLink } from "../lib/router.js";
+import { readOnly } from "../lib/session.js";
 import { Table } from "./table.js";
 import { Badge, Name, None, RowLink, Time } from "./text.js";
 
@@ -87,7 +88,7 @@ const nameColumn = (title, field, visibility) => ({
 export function MessageTable({ entries, state, selected, onSelect, empty }) {
   const [timeTitle, timeField] = times[state] ?? ["Enqueued", "enqueued_at"];
   const columns = [
-    state === "failed" && selectColumn(entries, selected, onSelect),
+    state === "failed" && !readOnly.get() && selectColumn(entries, selected, onSelect),
     { title: "Message", cell: summary },
     nameColumn("Queue", "queue", "wide"),
     nameColumn("Key", "key", "widest"),

@@ -2,7 +2,7 @@ import { capitalize, compact } from "../lib/format.js";
 import { html, useLayoutEffect } from "../lib/html.js";
 import { autoRefresh } from "../lib/resource.js";
 import { link, navigate } from "../lib/router.js";
-import { logOut } from "../lib/session.js";
+import { logOut, session } from "../lib/session.js";
 import { inScope, sum } from "../lib/status.js";
 import { toggleTheme } from "../lib/theme.js";
 import { openDialog } from "./dialog.js";
@@ -45,8 +45,7 @@ function Navigation({ view, queue, status }) {
         status &&
         html`
           <small class="wide" title=${status.store}>
-            ${status.location}
-            <br />
+            <div>${status.location}</div>
             ${`Revision ${status.revision}`}
           </small>
         `
@@ -106,6 +105,12 @@ export function Shell({ view, queue, status, children }) {
     <header class="topbar">
       <${Search} />
       <div class="actions">
+        ${
+          status.data?.read_only &&
+          html`
+            <${Badge} state="scheduled" text="read-only" />
+          `
+        }
         <${Freshness} error=${status.error} />
         <${IconButton}
           icon="theme"
@@ -120,7 +125,12 @@ export function Shell({ view, queue, status, children }) {
           aria-keyshortcuts="?"
           onClick=${() => openDialog(Help)}
         />
-        <${IconButton} icon="logout" label="Log out" onClick=${logOut} />
+        ${
+          session.get().id &&
+          html`
+            <${IconButton} icon="logout" label="Log out" onClick=${logOut} />
+          `
+        }
       </div>
     </header>
     <main tabindex="-1" class=${status.error ? "outdated" : ""}>

@@ -1,6 +1,7 @@
 import { number } from "../lib/format.js";
 import { html, useLayoutEffect, useRef } from "../lib/html.js";
 import { linkWith, navigate } from "../lib/router.js";
+import { readOnly } from "../lib/session.js";
 
 export const pageSize = matchMedia("(max-width: 760px)").matches ? 10 : 25;
 
@@ -18,11 +19,14 @@ function useRowFocus() {
   return body;
 }
 
-/** A column is { title, cell(row), class, sorted }. Columns that are false are left out. */
+/**
+ * A column is { title, cell(row), class, sorted }. Columns that are false are left out,
+ * and so are actions for a read-only user.
+ */
 export function Table({ label, columns, rows, rowKey, empty }) {
   const body = useRowFocus();
   if (!rows.length) return empty;
-  const shown = columns.filter(Boolean);
+  const shown = columns.filter((c) => c && !(c.title === actionsTitle && readOnly.get()));
   const header = (c) => html`
     <th scope="col" class=${c.class} aria-sort=${c.sorted}>${c.title}</th>
   `;

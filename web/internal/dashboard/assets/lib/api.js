@@ -1,30 +1,38 @@
 import { queryString } from "./router.js";
-import { session, setToken } from "./session.js";
+import { headersFor, refused, session } from "./session.js";
 
 const failure = (code, message) => Object.assign(new Error(message), { code });
 
+function parseError(text) {
+  try {
+    return JSON.parse(text) ?? {};
+  } catch {
+    return {};
+  }
+}
+
 async function request(path, options) {
-  const headers = {
-    Authorization: `Bearer ${session.get().token}`,
-    "Content-Type": "application/json",
-  };
+  const { id } = session.get();
+  const headers = { ...headersFor(id), "Content-Type": "application/json" };
   let response, text;
   try {
-    response = await fetch(`v1/${path}`, { ...options, headers });
+    response = await fetch(`v1/${path}`, { ...options, headers, redirect: "manual" });
     text = await response.text();
   } catch {
     const advice = options.body
       ? "The last change may or may not have been applied."
-      : "Check that holdfast serve is running.";
+      : "Check that it is running.";
     throw failure("unreachable", `Cannot reach the server. ${advice}`);
   }
   if (response.ok) return text;
-  if (response.status === 401) setToken("", { rejected: true });
-  if (!response.headers.get("Content-Type")?.includes("json")) {
-    throw failure("unreachable", `The server returned HTTP ${response.status}.`);
+  const { code, error } = parseError(text);
+  if (code === "unauthorized") refused(id);
+  if (code && error) throw failure(code, error);
+  // The response is from a proxy, or from the program that contains the dashboard.
+  if (response.type === "opaqueredirect" || [401, 403].includes(response.status)) {
+    throw failure("login", "Your login may have expired. Reload the page to log in again.");
   }
-  const { code, error } = JSON.parse(text);
-  throw failure(code, error);
+  throw failure("unreachable", `The server returned HTTP ${response.status}.`);
 }
 
 /** Returns the response unparsed, for JSON that must be shown exactly. */

@@ -1,6 +1,7 @@
 import { get } from "./api.js";
 import { setServerTime } from "./format.js";
 import { useResource } from "./resource.js";
+import { readOnly } from "./session.js";
 
 export const states = ["ready", "scheduled", "blocked", "processing", "failed"];
 
@@ -12,6 +13,7 @@ async function load(path, params, signal) {
   const status = await get(path, params, AbortSignal.any([signal, AbortSignal.timeout(20000)]));
   const time = Date.parse(status.now);
   setServerTime(time);
+  if (readOnly.get() !== status.read_only) readOnly.set(status.read_only);
   samples.push({ time, queues: status.queues });
   while (samples[1]?.time < time - rateWindow) samples.shift();
 

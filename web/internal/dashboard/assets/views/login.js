@@ -1,34 +1,25 @@
 import { Alert } from "../components/feedback.js";
-import { html, useLayoutEffect, useRef, useTitle } from "../lib/html.js";
-import { setToken } from "../lib/session.js";
+import { html, useTitle } from "../lib/html.js";
 
-const wrongToken = { code: "unauthorized", message: "The server did not accept that token." };
+const badLink = {
+  code: "bad_link",
+  message: "That link has been used or has expired, or the server has stopped.",
+};
 
-export function Login({ rejected }) {
-  const input = useRef();
+export function Login({ state }) {
   useTitle("Log in");
-  useLayoutEffect(() => input.current.focus(), []);
-  function submit(event) {
-    event.preventDefault();
-    const token = input.current.value.trim();
-    if (/^[ -~]+$/.test(token)) setToken(token);
-    else setToken("", { rejected: true }); // it cannot be sent in a header
-  }
   return html`
     <main class="login">
-      <form class="card" onSubmit=${submit}>
+      <section class="card">
         <h1 class="brand">
           <img src="assets/logo.svg" alt="" />
           Holdfast
         </h1>
-        <${Alert} error=${rejected && wrongToken} />
-        <label class="field">
-          Access token
-          <input id="token" ref=${input} type="password" autocomplete="off" required />
-          <small>Paste the contents of the token file named by “holdfast serve”.</small>
-        </label>
-        <button class="primary">Log in</button>
-      </form>
+        <${Alert} error=${state === "bad link" && badLink} />
+        <p>You are not logged in. Run this on the server, and open the link that it prints:</p>
+        <p class="quote"><code>holdfast login</code></p>
+        <small>A link works once. Sessions end when the server stops.</small>
+      </section>
     </main>
   `;
 }

@@ -1,0 +1,174 @@
+//go:build unix
+
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/queue"
+)
+
+// Limits that are stricter than those of package queue.
+const (
+	maxLease = 24 * time.Hour // a live client can extend it
+	maxClaim = 100            // messages per response
+	maxBytes = 16 << 20       // payload bytes per response; the first message may exceed it
+)
+
+type leaseIn struct {
+	LeaseMS int64  `json:"lease_ms" required:"true" doc:"the length of the lease, up to 24 hours"`
+	Label   string `json:"label" doc:"a name for the worker, shown in listings"`
+}
+
+type claimIn struct {
+	Queue string `json:"queue" required:"true"`
+	leaseIn
+	Max    int   `json:"max" doc:"the maximum number of messages, up to 100; default: 1. A claim stops early at 16 MiB of payloads"`
+	Fair   bool  `json:"fair" doc:"take turns between keys instead of claiming the oldest first"`
+	WaitMS int64 `json:"wait_ms" doc:"how long to wait if no message is ready, up to 25,000; default: 0"`
+}
+
+func claim(ctx context.Context, s *Server, in claimIn) (claimedLine, error) {
+	lease, err := leaseOf(in.LeaseMS)
+	if err = cmp.Or(err, checkRange("max", cmp.Or(in.Max, 1), 1, maxClaim)); err != nil {
+		return claimedLine{}, err
+	}
+	o := queue.ClaimOptions{Max: in.Max, MaxBytes: maxBytes, Lease: lease, Label: in.Label, Fair: in.Fair, WithoutHolder: true}
+	waits, done, err := s.waitContext(ctx, in.WaitMS)
+	if err != nil {
+		return claimedLine{}, err
+	}
+	defer done()
+	for waiting := false; ; {
+		l, err := s.claimNow(ctx, in.Queue, o)
+		if err != nil || len(l.Deliveries)+len(l.Damaged) > 0 || waits.Err() != nil {
+			return l, err
+		}
+		if !waiting { // take a wait slot only if nothing is due
+			if err := s.takeWaitSlot(); err != nil {
+				return l, err
+			}
+			waiting = true
+			defer func() { <-s.waits }()
+		}
+		if err := s.waitDue(waits, in.Queue); err != nil {
+			if waits.Err() == nil || ctx.Err() != nil {
+				return l, err
+			}
+			return l, nil // the wait timed out
+		}
+	}
+}
+
+// waitContext returns a context that ends after ms milliseconds or at shutdown.
+func (s *Server) waitContext(ctx context.Context, ms int64) (context.Context, func(), error) {
+	if err := checkRange("wait_ms", ms, 0, maxWait.Milliseconds()); err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(ms)*time.Millisecond)
+	stop := context.AfterFunc(s.ending, cancel)
+	return ctx, func() { stop(); cancel() }, nil
+}
+
+// takeWaitSlot acquires s.waits without blocking.
+func (s *Server) takeWaitSlot() error {
+	select {
+	case s.waits <- struct{}{}:
+		return nil
+	default:
+		return &serverError{"too_many_waits", fmt.Sprintf("%d requests are already waiting; try again later, or raise the server's limit", cap(s.waits))}
+	}
+}
+
+// waitDue waits for a message, but no longer than the reap interval, because a
+// lease expiry does not wake waiters.
+func (s *Server) waitDue(ctx context.Context, name string) error {
+	step, done := context.WithTimeout(ctx, reapEvery)
+	defer done()
+	err := s.Store.WaitDue(step, name)
+	if err != nil && step.Err() != nil && ctx.Err() == nil {
+		return nil
+	}
+	return err
+}
+
+// claimNow reaps expired leases and then claims. If all workers are HTTP
+// clients, nothing else would reap, which also deletes expired outcomes.
+func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions) (claimedLine, error) {
+	if err := rules.CheckQueue(name); err != nil {
+		return claimedLine{}, err
+	}
+	_, err := s.Store.Reap(ctx, queue.ReapOptions{Queues: []string{name}})
+	if _, err = s.resolve(ctx, err); err != nil {
+		return claimedLine{}, err
+	}
+	c, err := s.Store.Claim(ctx, name, o)
+	u, err := s.resolve(ctx, err)
+	if err != nil {
+		return claimedLine{}, err
+	}
+	if u != nil {
+		c = queue.Claimed{Deliveries: u.Deliveries, Damaged: u.Damaged}
+	}
+	if err := s.releaseIfGone(ctx, c.Deliveries); err != nil {
+		return claimedLine{}, err
+	}
+	s.startTiming(c.Deliveries...)
+	return claimedOf(c.Deliveries, c.Damaged), nil
+}
+
+// releaseIfGone releases the claims and returns an error if the client has
+// disconnected. This is best effort: otherwise the messages return when their
+// leases expire.
+func (s *Server) releaseIfGone(ctx context.Context, claimed []queue.Delivery) error {
+	if len(claimed) == 0 || ctx.Err() != context.Canceled {
+		return nil
+	}
+	var all []queue.Change
+	for _, d := range claimed {
+		all = append(all, queue.ReleaseChange{Receipt: d.Receipt})
+	}
+	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWithin)
+	defer cancel()
+	_, _ = s.Store.Update(own, all...) // the client is gone
+	return ctx.Err()
+}
+
+type loadIn struct {
+	Queue string `json:"queue" required:"true"`
+	ID    string `json:"id" required:"true"`
+	leaseIn
+}
+
+func load(ctx context.Context, s *Server, in loadIn) (deliveryLine, error) {
+	lease, err := leaseOf(in.LeaseMS)
+	if err != nil {
+		return deliveryLine{}, err
+	}
+	d, err := s.Store.Load(ctx, in.Queue, in.ID, queue.LoadOptions{Lease: lease, Label: in.Label, WithoutHolder: true})
+	u, err := s.resolve(ctx, err)
+	switch {
+	case err != nil:
+		return deliveryLine{}, err
+	case u != nil && len(u.Damaged) > 0:
+		return deliveryLine{}, u.Damaged[0]
+	case u != nil && len(u.Deliveries) == 0:
+		return deliveryLine{}, errors.New("the message was leased, but its receipt is unknown; load it again after the lease expires")
+	case u != nil:
+		d = u.Deliveries[0]
+	}
+	if err := s.releaseIfGone(ctx, []queue.Delivery{d}); err != nil {
+		return deliveryLine{}, err
+	}
+	s.startTiming(d)
+	return deliveryOf(d), nil
+}
+
+func leaseOf(ms int64) (time.Duration, error) {
+	return time.Duration(ms) * time.Millisecond, checkRange("lease_ms", ms, 1, maxLease.Milliseconds())
+}

@@ -1,0 +1,91 @@
+//go:build unix
+
+package api
+
+import (
+	"errors"
+	"io"
+	"mime"
+	"net/http"
+	"net/url"
+	"reflect"
+	"strconv"
+
+	"example.com/holdfast/internal/forms"
+)
+
+// decodeBody decodes a request's JSON object into v, a pointer to a struct.
+func decodeBody(w http.ResponseWriter, r *http.Request, limit int64, v any) error {
+	kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if err != nil || kind != "application/json" {
+		return &serverError{"media_type", "the body must be JSON: send Content-Type: application/json"}
+	}
+	if r.URL.RawQuery != "" {
+		return badf("a POST takes its arguments in the body, not in the query")
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+	var long *http.MaxBytesError
+	switch {
+	case errors.As(err, &long):
+		return &serverError{"body_too_large", "the request body is larger than " + strconv.FormatInt(limit, 10) + " bytes"}
+	case err != nil:
+		return badf("the request body is incomplete")
+	}
+	return forms.Decode(body, v)
+}
+
+// decodeQuery is like decodeBody for query parameters.
+func decodeQuery(query string, v any) error {
+	given, err := url.ParseQuery(query)
+	if err != nil {
+		return badf("the query string is malformed")
+	}
+	to := reflect.ValueOf(v).Elem()
+	fields := forms.Fields(to.Type())
+	for name, values := range given {
+		i, err := forms.Find(fields, "parameter", name)
+		if err != nil {
+			return err
+		}
+		at := to.FieldByIndex(fields[i].Index)
+		if at.Kind() == reflect.Slice {
+			at.Set(reflect.ValueOf(values))
+			continue
+		}
+		if len(values) > 1 {
+			return badf("the parameter %s occurs twice", name)
+		}
+		switch at.Kind() {
+		case reflect.String:
+			at.SetString(values[0])
+		case reflect.Int:
+			n, err := strconv.Atoi(values[0])
+			if err != nil {
+				return badf("%s must be an integer", name)
+			}
+			at.SetInt(int64(n))
+		case reflect.Bool:
+			b, err := strconv.ParseBool(values[0])
+			if err != nil {
+				return badf("%s must be true or false", name)
+			}
+			at.SetBool(b)
+		default:
+			panic("unsupported type for the query parameter " + name)
+		}
+	}
+	for _, f := range fields {
+		if f.Required && !given.Has(f.JSON) {
+			return badf("the parameter %s is missing", f.JSON)
+		}
+	}
+	return nil
+}
+
+// checkRange returns an error if the named argument is outside [low, high].
+func checkRange[T int | int64](name string, value, low, high T) error {
+	if value < low || value > high {
+		return badf("%s is %d, must be from %d to %d", name, value, low, high)
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+//go:build unix
+
+package api
+
+import (
+	"context"
+
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/queue"
+)
+
+type enqueueIn struct {
+	Queue string `json:"queue" required:"true"`
+	forms.Message
+}
+
+func enqueue(ctx context.Context, s *Server, in enqueueIn) (forms.Enqueued, error) {
+	m, err := in.Value()
+	if err != nil {
+		return forms.Enqueued{}, err
+	}
+	done, err := s.Store.Enqueue(ctx, in.Queue, m)
+	u, err := s.resolve(ctx, err)
+	if u != nil && len(u.Enqueued) > 0 {
+		done = u.Enqueued[0]
+	}
+	return forms.Enqueued(done), err
+}
+
+type enqueueBatchIn struct {
+	Queue    string          `json:"queue" required:"true"`
+	Messages []forms.Message `json:"messages" required:"true" doc:"1 to 10,000 messages"`
+}
+
+type enqueueBatchOut struct {
+	Enqueued []forms.Enqueued `json:"enqueued" doc:"in request order; in a flow, each parent precedes its children"`
+}
+
+func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBatchOut, error) {
+	if err := checkRange("the number of messages", len(in.Messages), 1, rules.MaxUpdate); err != nil {
+		return enqueueBatchOut{}, err
+	}
+	ms := make([]queue.Message, len(in.Messages))
+	for i := range ms {
+		var err error
+		if ms[i], err = in.Messages[i].Value(); err != nil {
+			return enqueueBatchOut{}, &queue.BatchError{Refused: []queue.Refusal{{Index: i, Err: err}}}
+		}
+	}
+	done, err := s.Store.EnqueueBatch(ctx, in.Queue, ms)
+	u, err := s.resolve(ctx, err)
+	if u != nil {
+		done = u.Enqueued
+	}
+	return enqueueBatchOut{enqueuedLines(done)}, err
+}
+
+func enqueueFlow(ctx context.Context, s *Server, in forms.Flow) (enqueueBatchOut, error) {
+	f, err := in.Value()
+	if err != nil {
+		return enqueueBatchOut{}, err
+	}
+	done, err := s.Store.EnqueueFlow(ctx, f)
+	u, err := s.resolve(ctx, err)
+	if u != nil {
+		done = u.Enqueued
+	}
+	return enqueueBatchOut{enqueuedLines(done)}, err
+}

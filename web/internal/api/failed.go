@@ -1,0 +1,168 @@
+//go:build unix
+
+package api
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
+)
+
+// maxSelections is the number of recently used selections that the server keeps.
+const maxSelections = 16
+
+type failedIn struct {
+	Name       string  `json:"failed_name" required:"true"`
+	Namespace  string  `json:"namespace" doc:"omit for the default namespace"`
+	Generation string  `json:"generation" doc:"if set, the message must have this generation"`
+	Attempts   *uint64 `json:"attempts" doc:"if set, the message must have this many attempts"`
+}
+
+// entry returns the failed message without its payload, or ErrNotFailed.
+func (in failedIn) entry(ctx context.Context, s queue.Store) (queue.Entry, error) {
+	e, err := s.LookupFailed(ctx, in.Name, queue.FailedFilter{Namespace: in.Namespace})
+	if err == nil && (in.Generation != "" && in.Generation != e.Generation || in.Attempts != nil && *in.Attempts != e.Attempts) {
+		err = fmt.Errorf("%q has failed again since it was listed: %w", in.Name, queue.ErrNotFailed)
+	}
+	e.Payload = nil
+	return e, err
+}
+
+// target returns the failure that in names.
+func (in failedIn) target(ctx context.Context, s *Server) (triage.Target, error) {
+	if in.Generation == "" && in.Attempts == nil {
+		return triage.Target{Namespace: in.Namespace, FailedName: in.Name}, nil
+	}
+	e, err := in.entry(ctx, s.Store)
+	if err != nil {
+		return triage.Target{}, err
+	}
+	return triage.Targets([]queue.Entry{e})[0], nil
+}
+
+type reprocessIn struct {
+	failedIn
+	WithoutChildren bool `json:"without_children" doc:"run a parent although a required child was cancelled or purged"`
+}
+
+func reprocess(ctx context.Context, s *Server, in reprocessIn) (nothing, error) {
+	target, err := in.target(ctx, s)
+	if err != nil {
+		return nothing{}, err
+	}
+	target.WithoutChildren = in.WithoutChildren
+	_, err = uncertain.Apply(ctx, s.Store, triage.Reprocess.Change(target))
+	return nothing{}, err
+}
+
+func purge(ctx context.Context, s *Server, in failedIn) (nothing, error) {
+	target, err := in.target(ctx, s)
+	if err != nil {
+		return nothing{}, err
+	}
+	_, err = uncertain.Apply(ctx, s.Store, triage.Purge.Change(target))
+	return nothing{}, err
+}
+
+// A selection is a fixed set of failures and the progress made on it.
+type selection struct {
+	sync.Mutex
+	targets  []triage.Target // not yet done or skipped
+	progress progressOut
+}
+
+type selectIn struct {
+	filterIn
+	Messages []failedIn `json:"messages" null:"false" doc:"instead of a filter, the messages to select; those that no longer match are left out"`
+}
+
+type selectOut struct {
+	Selection string         `json:"selection"`
+	Count     int            `json:"count"`
+	Queues    map[string]int `json:"queues" doc:"the count for each queue"`
+}
+
+func (in selectIn) targets(ctx context.Context, s *Server) ([]triage.Target, error) {
+	if in.Messages == nil { // an empty array selects nothing
+		return triage.Select(ctx, s.Reader, in.filter(queue.Failed))
+	}
+	if in.filterIn != (filterIn{}) {
+		return nil, badf("messages cannot be combined with queue, q, key or group")
+	}
+	var entries []queue.Entry
+	seen := map[queue.Ref]bool{}
+	for _, m := range in.Messages {
+		if e, err := m.entry(ctx, s.Reader); err == nil && !seen[e.Ref()] {
+			entries, seen[e.Ref()] = append(entries, e), true
+		} else if err != nil && !errors.Is(err, queue.ErrNotFailed) {
+			return nil, err
+		}
+	}
+	return triage.Targets(entries), nil
+}
+
+func selectFailed(ctx context.Context, s *Server, in selectIn) (selectOut, error) {
+	targets, err := in.targets(ctx, s)
+	if err != nil {
+		return selectOut{}, err
+	}
+	out := selectOut{rand.Text(), len(targets), map[string]int{}}
+	for _, t := range targets {
+		out.Queues[t.Queue]++
+	}
+	s.selections.Add(out.Selection, &selection{targets: targets})
+	return out, nil
+}
+
+type selectionIn struct {
+	Selection string `json:"selection" required:"true" doc:"from /v1/select-failed"`
+}
+
+type progressOut struct {
+	Done      int          `json:"done" doc:"over all requests for this selection"`
+	Skipped   int          `json:"skipped"`
+	Remaining int          `json:"remaining" doc:"repeat the request until this is 0"`
+	Reasons   []reasonLine `json:"reasons" doc:"the skipped messages, by error code"`
+}
+
+type reasonLine struct {
+	Code       string `json:"code"`
+	Count      int    `json:"count"`
+	Message    string `json:"message" doc:"the error for one of them"`
+	FailedName string `json:"failed_name" doc:"the name of that message"`
+}
+
+// onSelection returns a handler that applies an action to the next part of a
+// selection.
+func onSelection(action triage.Action) func(context.Context, *Server, selectionIn) (progressOut, error) {
+	return func(ctx context.Context, s *Server, in selectionIn) (_ progressOut, err error) {
+		sel, ok := s.selections.Get(in.Selection)
+		if !ok {
+			return progressOut{}, &serverError{"no_selection", "the selection has expired, or the server has restarted; select the messages again"}
+		}
+		sel.Lock()
+		defer sel.Unlock()
+		p := &sel.progress
+		sel.targets, err = action.Step(ctx, s.Store, sel.targets, func(t triage.Target, refusal error) {
+			if refusal == nil {
+				p.Done++
+				return
+			}
+			p.Skipped++
+			line, _ := s.errorResponse(refusal)
+			if i := slices.IndexFunc(p.Reasons, func(r reasonLine) bool { return r.Code == line.Code }); i >= 0 {
+				p.Reasons[i].Count++
+			} else {
+				p.Reasons = append(p.Reasons, reasonLine{line.Code, 1, line.Error, t.FailedName})
+			}
+		})
+		return progressOut{p.Done, p.Skipped, len(sel.targets), append([]reasonLine{}, p.Reasons...)}, err
+	}
+}

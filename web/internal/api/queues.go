@@ -1,0 +1,96 @@
+//go:build unix
+
+package api
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/queue"
+)
+
+type queueIn struct {
+	Queue string `json:"queue" required:"true"`
+}
+
+func pause(ctx context.Context, s *Server, in queueIn) (nothing, error) {
+	_, err := s.resolve(ctx, s.Store.Pause(ctx, in.Queue))
+	return nothing{}, err
+}
+
+func resume(ctx context.Context, s *Server, in queueIn) (nothing, error) {
+	_, err := s.resolve(ctx, s.Store.Resume(ctx, in.Queue))
+	return nothing{}, err
+}
+
+type deleteQueueOut struct {
+	Deleted uint64 `json:"deleted" doc:"the number of messages removed"`
+}
+
+func deleteQueue(ctx context.Context, s *Server, in queueIn) (deleteQueueOut, error) {
+	n, err := s.Store.DeleteQueue(ctx, in.Queue)
+	u, err := s.resolve(ctx, err)
+	if u != nil {
+		n = u.Cleared
+	}
+	return deleteQueueOut{n}, err
+}
+
+type configureIn struct {
+	queueIn
+	forms.SettingsUpdate
+}
+
+func configure(ctx context.Context, s *Server, in configureIn) (forms.Settings, error) {
+	settings, only, err := in.Value()
+	if err == nil && len(only) > 0 {
+		_, err = s.resolve(ctx, s.Store.Configure(ctx, in.Queue, settings, only...))
+	}
+	if err != nil {
+		return forms.Settings{}, err
+	}
+	st, err := s.Store.Status(ctx, queue.StatusOptions{Queues: []string{in.Queue}})
+	return forms.SettingsOf(st.Queues[in.Queue].Settings), err
+}
+
+func setPeriodic(ctx context.Context, s *Server, in forms.Periodic) (forms.Periodic, error) {
+	p, err := in.Value()
+	if err != nil {
+		return in, err
+	}
+	p.Next, err = s.Store.SetPeriodic(ctx, p)
+	u, err := s.resolve(ctx, err)
+	if u != nil && err == nil { // u lacks the next tick, and the call is idempotent
+		p.Next, err = s.Store.SetPeriodic(ctx, p)
+	}
+	return forms.PeriodicOf(p), err
+}
+
+type deletePeriodicIn struct {
+	queueIn
+	Name string `json:"name" required:"true"`
+}
+
+func deletePeriodic(ctx context.Context, s *Server, in deletePeriodicIn) (nothing, error) {
+	_, err := s.resolve(ctx, s.Store.DeletePeriodic(ctx, in.Queue, in.Name))
+	return nothing{}, err
+}
+
+type periodicOut struct {
+	Periodic []forms.Periodic `json:"periodic" doc:"sorted by queue and name"`
+}
+
+func periodic(ctx context.Context, s *Server, in anyQueueIn) (periodicOut, error) {
+	st, err := in.status(ctx, s)
+	var all []queue.Periodic
+	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
+		if err == nil && st.Queues[name].Periodic > 0 {
+			var some []queue.Periodic
+			some, err = s.Reader.ListPeriodic(ctx, name)
+			all = append(all, some...)
+		}
+	}
+	return periodicOut{convert(all, forms.PeriodicOf)}, err
+}

@@ -1,0 +1,114 @@
+//go:build unix
+
+package api
+
+import (
+	"cmp"
+	"context"
+
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/queue"
+)
+
+const (
+	defaultPage = 100
+	maxPage     = 1000
+	maxScan     = 10_000 // messages that one search request examines
+)
+
+// filterIn rejects null, so that a script's missing value cannot widen a purge.
+type filterIn struct {
+	anyQueueIn
+	Text  string `json:"q" null:"false" doc:"text to find in the ID, failed name, key or last error, ignoring case"`
+	Key   string `json:"key" null:"false" doc:"only messages with exactly this key"`
+	Group string `json:"group" null:"false" doc:"only failed messages in this group from /v1/failed-groups"`
+}
+
+func (in filterIn) filter(state queue.State) triage.Filter {
+	return triage.Filter{Queue: in.Queue, State: state, Text: in.Text, Key: in.Key, Group: in.Group}
+}
+
+type limitIn struct {
+	Limit int `json:"limit" doc:"1 to 1,000; default: 100"`
+}
+
+func (in limitIn) limit() (int, error) {
+	return cmp.Or(in.Limit, defaultPage), checkRange("limit", cmp.Or(in.Limit, defaultPage), 1, maxPage)
+}
+
+type messagesIn struct {
+	filterIn
+	State queue.State `json:"state" doc:"ready, scheduled, blocked, processing or failed; default: all five"`
+	After string      `json:"after" doc:"the previous page's next"`
+	limitIn
+}
+
+type listedLine struct {
+	forms.Entry
+	Headline string `json:"error_headline,omitempty" doc:"the line of last_error that says what went wrong"`
+}
+
+func listedOf(e queue.Entry) listedLine {
+	return listedLine{forms.EntryOf(e), triage.Headline(e.LastError)}
+}
+
+type pageLine struct {
+	Entries   []listedLine `json:"entries"`
+	Next      string       `json:"next" doc:"pass as after to continue, even if this page is short or empty; empty on the last page"`
+	Scanned   int          `json:"scanned" doc:"the number of messages examined"`
+	Confirmed bool         `json:"confirmed" doc:"as in /v1/status"`
+}
+
+func messages(ctx context.Context, s *Server, in messagesIn) (pageLine, error) {
+	limit, err := in.limit()
+	if err != nil {
+		return pageLine{}, err
+	}
+	p, err := triage.Search(ctx, s.Reader, in.filter(in.State), in.After, limit, maxScan)
+	return pageLine{convert(p.Entries, listedOf), p.Next, p.Scanned, p.Confirmed}, err
+}
+
+type findIn struct {
+	ID string `json:"id" required:"true" doc:"a complete ID or failed name"`
+	anyQueueIn
+}
+
+type findOut struct {
+	Matches   []forms.Outcome `json:"matches"`
+	Confirmed bool            `json:"confirmed" doc:"as in /v1/status"`
+}
+
+func find(ctx context.Context, s *Server, in findIn) (findOut, error) {
+	st, err := in.status(ctx, s)
+	if err != nil {
+		return findOut{}, err
+	}
+	found, err := triage.Find(ctx, s.Reader, st, in.ID)
+	return findOut{convert(found, forms.OutcomeOf), st.Confirmed}, err
+}
+
+type groupsIn struct {
+	filterIn
+	limitIn
+}
+
+type groupsOut struct {
+	Groups      []forms.Group `json:"groups" doc:"largest first"`
+	Total       int           `json:"total" doc:"the number of messages, including those in groups beyond the limit"`
+	TotalGroups int           `json:"total_groups"`
+	Confirmed   bool          `json:"confirmed" doc:"as in /v1/status"`
+}
+
+func failedGroups(ctx context.Context, s *Server, in groupsIn) (groupsOut, error) {
+	limit, err := in.limit()
+	if err != nil {
+		return groupsOut{}, err
+	}
+	groups, confirmed, err := triage.Groups(ctx, s.Reader, in.filter(queue.Failed))
+	total := 0
+	for _, g := range groups {
+		total += g.Count
+	}
+	return groupsOut{convert(groups[:min(limit, len(groups))], forms.GroupOf), total, len(groups), confirmed}, err
+}

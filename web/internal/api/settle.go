@@ -1,0 +1,170 @@
+//go:build unix
+
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"example.com/holdfast/internal/backoff"
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
+)
+
+type receiptIn struct {
+	Receipt string `json:"receipt" required:"true" doc:"the receipt from the claim"`
+}
+
+// settle calls do with the parsed receipt and resolves an uncertain commit.
+func (s *Server) settle(ctx context.Context, text string, do func(queue.Receipt) error) (*queue.UncertainError, error) {
+	r, err := queue.ParseReceipt(text)
+	if err != nil {
+		return nil, err
+	}
+	return s.resolve(ctx, do(r))
+}
+
+// apply is like settle, for a change whose result only Update reports.
+func (s *Server) apply(ctx context.Context, text string, change func(queue.Receipt) queue.Change) (queue.Applied, error) {
+	r, err := queue.ParseReceipt(text)
+	if err != nil {
+		return queue.Applied{}, err
+	}
+	return uncertain.Apply(ctx, s.Store, change(r))
+}
+
+type ackIn struct {
+	receiptIn
+	Result json.RawMessage `json:"result" doc:"any JSON value of at most 16 KiB, for the outcome and the parent"`
+}
+
+func ack(ctx context.Context, s *Server, in ackIn) (nothing, error) {
+	s.stopTiming(in.Receipt, "ack")
+	_, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) error { return s.Store.AckWithResult(ctx, r, in.Result) })
+	return nothing{}, err
+}
+
+type releaseIn struct {
+	receiptIn
+	DelayMS   int64 `json:"delay_ms" doc:"the delay before the next attempt; default: 0"`
+	Unhandled bool  `json:"unhandled" doc:"this worker has no handler for the message's kind, which the health report then names; also set a delay"`
+}
+
+type releaseOut struct {
+	Cancelled bool `json:"cancelled,omitempty" doc:"the message ended as cancelled instead"`
+}
+
+func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
+	s.stopTiming(in.Receipt, "release")
+	o := queue.ReleaseOptions{Unhandled: in.Unhandled}
+	if err := forms.SetDuration(&o.Delay, "delay_ms", in.DelayMS); err != nil {
+		return releaseOut{}, err
+	}
+	done, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change { return queue.ReleaseChange{Receipt: r, Options: o} })
+	return releaseOut{done.Returned.Cancelled}, err
+}
+
+type retryIn struct {
+	receiptIn
+	DelayMS     *int64 `json:"delay_ms" doc:"the delay before the next attempt; default: a random delay of up to 2 s, doubling with each failure to 1 h"`
+	MaxFailures uint64 `json:"max_failures" doc:"fail the message once this many attempts have failed; default: 20"`
+	Cause       string `json:"cause" lossy:"true" doc:"the error text; truncated to 1 KiB"`
+}
+
+func retry(ctx context.Context, s *Server, in retryIn) (out forms.Returned, err error) {
+	s.stopTiming(in.Receipt, "retry")
+	var delay time.Duration
+	if in.DelayMS != nil {
+		if err := forms.SetDuration(&delay, "delay_ms", *in.DelayMS); err != nil {
+			return out, err
+		}
+	}
+	var back queue.Returned
+	u, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) (err error) {
+		if in.DelayMS == nil {
+			delay = backoff.Default(ctx, s.Store, r)
+		}
+		back, err = s.Store.Retry(ctx, r, queue.RetryOptions{Delay: delay, MaxFailures: in.MaxFailures, Cause: in.Cause})
+		return err
+	})
+	if u != nil && len(u.Returned) > 0 {
+		back = u.Returned[0]
+	}
+	return forms.ReturnedOf(back), err
+}
+
+type extendIn struct {
+	receiptIn
+	LeaseMS  int64           `json:"lease_ms" required:"true" doc:"the new length of the lease, counted from now, up to 24 hours"`
+	Progress json.RawMessage `json:"progress" doc:"any JSON value of at most 1 KiB; omit to keep the previous one"`
+}
+
+type extendOut struct {
+	Deadline   *time.Time `json:"deadline"`
+	Cancelling bool       `json:"cancelling" doc:"the message was cancelled: stop the work and release it"`
+}
+
+func extend(ctx context.Context, s *Server, in extendIn) (out extendOut, err error) {
+	lease, err := leaseOf(in.LeaseMS)
+	if err != nil {
+		return out, err
+	}
+	done, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change {
+		return queue.ExtendChange{Receipt: r, Lease: lease, Progress: in.Progress}
+	})
+	return extendOut{forms.OrNull(done.Deadline), done.Cancelling}, err
+}
+
+type failIn struct {
+	receiptIn
+	Cause string `json:"cause" lossy:"true" doc:"the error text; truncated to 1 KiB"`
+	As    string `json:"as" doc:"the failed name; default: the ID"`
+}
+
+type failOut struct {
+	FailedName string `json:"failed_name"`
+	releaseOut
+}
+
+func fail(ctx context.Context, s *Server, in failIn) (failOut, error) {
+	s.stopTiming(in.Receipt, "fail")
+	name := ""
+	u, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) (err error) {
+		name, err = s.Store.Fail(ctx, r, queue.FailOptions{Cause: in.Cause, As: in.As})
+		return err
+	})
+	if u != nil {
+		name = u.Failed
+	}
+	return failOut{name, releaseOut{name == ""}}, err
+}
+
+type reapIn struct {
+	Queues      []string `json:"queues" doc:"default: all queues"`
+	Receipt     string   `json:"receipt" doc:"end this lease, even if it has not expired"`
+	Limit       int      `json:"limit" doc:"the maximum number of leases to end; default: 100"`
+	MaxExpiries uint64   `json:"max_expiries" doc:"fail a message once this many of its leases have expired; default: 10"`
+}
+
+type reapOut struct {
+	Returned []forms.Returned `json:"returned" doc:"one element for each lease that ended"`
+}
+
+func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
+	o := queue.ReapOptions{Queues: in.Queues, Limit: in.Limit, MaxExpiries: in.MaxExpiries}
+	if in.Receipt != "" {
+		r, err := queue.ParseReceipt(in.Receipt)
+		if err != nil {
+			return out, err
+		}
+		o.Receipt = &r
+	}
+	returned, err := s.Store.Reap(ctx, o)
+	u, err := s.resolve(ctx, err)
+	if u != nil {
+		returned = u.Returned
+	}
+	return reapOut{convert(returned, forms.ReturnedOf)}, err
+}

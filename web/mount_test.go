@@ -1,0 +1,90 @@
+//go:build unix
+
+package web_test
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+
+	"example.com/holdfast/web"
+)
+
+func muxWith(h http.Handler, patterns ...string) http.Handler {
+	mux := http.NewServeMux()
+	for _, pattern := range patterns {
+		mux.Handle(pattern, h)
+	}
+	return mux
+}
+
+func TestMounts(t *testing.T) {
+	h, _ := newHandler(t, web.ReadWrite)
+	backend := httptest.NewServer(h)
+	defer backend.Close()
+	target, err := url.Parse(backend.URL)
+	check(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+
+	const jobs = "/admin/jobs"
+	for name, c := range map[string]struct {
+		prefix string
+		app    http.Handler
+	}{
+		"root":                   {"", h},
+		"ServeMux":               {jobs, muxWith(h, jobs+"/")},
+		"both patterns":          {jobs, muxWith(h, jobs, jobs+"/")},
+		"StripPrefix":            {jobs, muxWith(http.StripPrefix(jobs, h), jobs, jobs+"/")},
+		"StripPrefix with slash": {jobs, muxWith(http.StripPrefix(jobs+"/", h), jobs+"/")},
+		"nested":                 {jobs, http.StripPrefix("/admin", muxWith(h, "/jobs", "/jobs/"))},
+		"another router":         {jobs, h},
+		"wildcard":               {"/a%20b/jobs", muxWith(h, "/{tenant}/jobs/")},
+		"version in the prefix":  {"/api/v1/jobs", muxWith(h, "/api/v1/jobs/")},
+		"endpoint in the prefix": {"/metrics/v1/status", muxWith(h, "/metrics/v1/status/")},
+		"stripped endpoint":      {"/v1", muxWith(http.StripPrefix("/v1", h), "/v1/")},
+		"proxy":                  {jobs, proxy},
+		"proxy that strips":      {jobs, muxWith(http.StripPrefix(jobs, proxy), jobs+"/")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			app := httptest.NewServer(c.app)
+			defer app.Close()
+			for path, want := range map[string]string{
+				"": "<!doctype html>", "/": "<!doctype html>", "/assets/app.js": "import ", "/openapi.json": `"openapi"`,
+				"/v1/status?queue=q": `"ready"`, "/metrics": "holdfast_up 1", "/healthz": `"healthy"`,
+				"/v1/nothing": `"no_route"`, "/assets/nothing": `"no_route"`, "/v1/enqueue": `"method"`,
+			} {
+				response, err := app.Client().Get(app.URL + c.prefix + path)
+				check(t, err)
+				body, err := io.ReadAll(response.Body)
+				check(t, err)
+				response.Body.Close()
+				if !strings.Contains(string(body), want) {
+					t.Errorf("%q: got %s %.100s, want %s", path, response.Status, body, want)
+				}
+				if final := response.Request.URL.EscapedPath(); path == "" && c.prefix != "" && final != c.prefix+"/" {
+					t.Errorf("the dashboard is at %s, where its links do not work", final)
+				}
+			}
+			if w := send(c.app, "POST "+c.prefix+"/v1/enqueue"); w.Code != http.StatusOK {
+				t.Errorf("enqueue: got %d %s", w.Code, w.Body)
+			}
+		})
+	}
+}
+
+// An application may exempt some endpoints from its login. No path that begins
+// with one of them reaches another.
+func TestExemptPathsDoNotLeadToTheAPI(t *testing.T) {
+	h, _ := newHandler(t, web.ReadWrite)
+	for _, app := range []http.Handler{h, muxWith(h, "/jobs/"), muxWith(h, "/jobs/", "/jobs/assets/")} {
+		for _, exempt := range []string{"/assets", "/assets/..", "/assets/%2e%2e", "/healthz", "/healthz2", "/metrics", "/openapi.json", "/v1/status"} {
+			if w := send(app, "POST /jobs"+exempt+"/v1/enqueue"); w.Code == http.StatusOK {
+				t.Errorf("%s led to the API", exempt)
+			}
+		}
+	}
+}
