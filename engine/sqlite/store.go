@@ -37,7 +37,7 @@ type Options struct {
 	// PollInterval is how often the store reads one row, while a Wait or WaitDue
 	// call is blocked, to notice the commits of other handles and of EnqueueTx.
 	// The handle's own commits wake those calls at once. Zero: on Linux, after
-	// each write to the database and every 10 s; elsewhere every 50 ms. Set it in a
+	// each write to the database and every 30 s; elsewhere every 50 ms. Set it in a
 	// testing/synctest bubble, which cannot wait for file events.
 	PollInterval time.Duration
 

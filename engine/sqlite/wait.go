@@ -21,7 +21,7 @@ const (
 
 	// pollWithEvents catches what events miss, such as a replaced database or a
 	// clock that was set.
-	pollWithEvents = 10 * time.Second
+	pollWithEvents = 30 * time.Second
 
 	pollWithoutEvents = 50 * time.Millisecond
 )

@@ -35,10 +35,10 @@ func TestCommitThatAppearsAfterItsEvent(t *testing.T) {
 		w.start.Do(func() { w.running.Go(func() { s.db.pollAfterWrites(events) }) })
 		woken := background(func() error { return s.WaitDue(t.Context(), "q") })
 
-		time.Sleep(time.Minute)
+		time.Sleep(2 * time.Minute)
 		w.polls.Store(0)
 		time.Sleep(time.Minute)
-		if polls := w.polls.Load(); polls < 1 || polls > 6 {
+		if polls := w.polls.Load(); polls < 1 || polls > 2 {
 			t.Errorf("%d polls in an idle minute", polls)
 		}
 

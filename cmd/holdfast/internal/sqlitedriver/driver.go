@@ -19,6 +19,7 @@ import (
 	"os/user"
 	"slices"
 	"strconv"
+	"sync/atomic"
 
 	ncruces "github.com/ncruces/go-sqlite3/driver"
 	"github.com/ncruces/go-sqlite3/vfs"
@@ -40,10 +41,17 @@ type sharingDriver struct{}
 func (sharingDriver) Open(uri string) (driver.Conn, error) {
 	c, err := new(ncruces.SQLite).Open(uri + "&vfs=" + Name)
 	if err != nil {
+		if cause := lastRefusal.Swap(nil); cause != nil {
+			return nil, *cause
+		}
 		return nil, err
 	}
 	return &conn{plainConn: c.(plainConn)}, nil
 }
+
+// lastRefusal is the latest error of sharingVFS, which SQLite only reports as
+// "unable to open database file".
+var lastRefusal atomic.Pointer[error]
 
 type sharingVFS struct{ vfs.VFSFilename }
 
@@ -61,6 +69,7 @@ func (v sharingVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.Fi
 	for _, path := range paths {
 		err := emptyfile.Create(path, func(f *os.File) error { return shareLike(name.Database(), f) })
 		if err != nil {
+			lastRefusal.Store(&err)
 			return nil, flags, err
 		}
 	}
