@@ -18,7 +18,7 @@ func TestWorker(t *testing.T) { workertest.Run(t, openEngine) }
 
 func openEngine(t *testing.T) conformance.Engine {
 	clock := history.NewClock()
-	s := newStore(t, &Options{Now: clock.Now, PollInterval: time.Millisecond})
+	s := newStore(t, &Options{Now: clock.Now, PollInterval: 5 * time.Millisecond})
 	return conformance.Engine{Store: s, Now: clock.Now, Advance: func(d time.Duration) { clock.Advance(d) }, Parked: s.parked}
 }
 

@@ -7,24 +7,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"example.com/holdfast/engine/sqlite"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
 
 // Conformance runs the conformance suite on a pool of one connection, where a
-// call that kept a connection or needed two would hang.
+// call that kept a connection or needed two would hang. Unless the run is
+// exhaustive, each driver gets a fixed quarter of the cases.
 func (d Driver) Conformance(t *testing.T) {
 	conformance.Run(t, func(t *testing.T) conformance.Engine {
+		if !testrun.Exhaustive() && crc32.ChecksumIEEE([]byte(d.Name+t.Name()))%4 != 0 {
+			t.Skip("run by make evidence")
+		}
 		db, clock := d.openDB(t, newPath(t)), history.NewClock()
 		db.SetMaxOpenConns(1)
-		s := openStore(t, db, sqlite.Options{BusyTimeout: -1, Now: clock.Now, PollInterval: time.Millisecond})
+		s := openStore(t, db, sqlite.Options{BusyTimeout: -1, Now: clock.Now, PollInterval: 5 * time.Millisecond})
 		t.Cleanup(func() {
 			must(t, openStore(t, db, patient).Verify(context.Background()))
 		})
