@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli"
+	"example.com/holdfast/internal/android"
 )
 
-func main() { os.Exit(cli.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
+func main() { os.Exit(cli.Main(android.Self.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/termux"
 )
 
 // Main runs one command and returns its exit code. SIGINT, SIGTERM and SIGHUP end it
@@ -26,9 +27,11 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		defer func(old *os.File) { os.Stderr = old }(os.Stderr)
 		os.Stderr = nil
 	}
+	sess := session.New(stdin, stdout, stderr)
+	sess.SetupError = termux.Setup()
 	ctx, stop := untilSignal()
 	defer stop()
-	return Run(ctx, session.New(stdin, stdout, stderr), args)
+	return Run(ctx, sess, args)
 }
 
 // Run executes a command line in sess and returns the exit code. Unlike Main,
@@ -71,6 +74,9 @@ func newRoot(sess *session.Session) *cobra.Command {
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			sess.Command, sess.Flags = cmd.CommandPath(), cmd.Flags()
+			if sess.SetupError != nil {
+				sess.Note("termux", "%v", sess.SetupError)
+			}
 			return selectStore(sess, cmd)
 		},
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},

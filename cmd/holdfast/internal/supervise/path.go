@@ -3,31 +3,45 @@
 package supervise
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
+
+	"example.com/holdfast/internal/android"
 )
 
-// executable returns a path that runs this program. The one in /proc keeps
-// working after the file has been replaced or removed.
-func executable() (string, error) {
+// Self returns the path and the arguments that run this program again with
+// args, which start with the name that the new process should have.
+func Self(args ...string) (path string, argv []string, err error) {
+	if self := android.Self; self.Linker != "" {
+		return self.Linker, linkerArgs(self.Program, args), nil
+	}
+	// This path keeps working after the file has been replaced or removed.
 	if path := "/proc/self/exe"; runnable(path) == nil {
-		return path, nil
+		return path, args, nil
 	}
 	if path, err := os.Executable(); err == nil {
-		return path, nil
+		return path, args, nil
 	}
-	return LookPath(os.Args[0], os.Getenv("PATH"))
+	path, err = LookPath(os.Args[0], os.Getenv("PATH"))
+	if err != nil {
+		return "", nil, fmt.Errorf("find own executable: %w", err)
+	}
+	return path, args, nil
+}
+
+// linkerArgs returns the arguments with which the system linker runs program.
+func linkerArgs(program string, args []string) []string {
+	return append([]string{args[0], program}, args[1:]...)
 }
 
 // LookPath finds a program in path as a shell does. exec.LookPath calls
 // faccessat2, which Android forbids.
 func LookPath(name, path string) (string, error) {
 	if strings.Contains(name, "/") {
+		name = underPrefix(name)
 		if err := runnable(name); err != nil {
 			return "", fmt.Errorf("%s: %w", name, err)
 		}
@@ -44,42 +58,34 @@ func LookPath(name, path string) (string, error) {
 	return "", fmt.Errorf("%s: not found in PATH", name)
 }
 
+// underPrefix returns Termux's own version of a program in one of the usual
+// directories, which Android lacks. It returns any other path unchanged.
+func underPrefix(path string) string {
+	prefix := android.Prefix(os.Getenv)
+	if prefix == "" {
+		return path
+	}
+	switch dir, name := filepath.Split(path); dir {
+	case "/bin/", "/usr/bin/", "/usr/local/bin/":
+		own := filepath.Join(prefix, "bin", name)
+		// Android 10 has a few programs in /bin. If neither exists, errors should
+		// name the one that can be installed.
+		if runnable(own) == nil || runnable(path) != nil {
+			return own
+		}
+	}
+	return path
+}
+
 func runnable(path string) error {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return err
+		return errors.Unwrap(err) // callers name the path
 	case info.IsDir():
 		return errors.New("is a directory")
 	case info.Mode().Perm()&0o111 == 0:
 		return errors.New("is not executable")
 	}
 	return nil
-}
-
-// forkExec starts a program. Like a shell, it runs a script that has no #! line
-// with sh.
-func forkExec(path string, args []string, attr *syscall.ProcAttr) (int, error) {
-	pid, err := syscall.ForkExec(path, args, attr)
-	if err != syscall.ENOEXEC || !isPlainScript(path) {
-		return pid, err
-	}
-	sh, err := LookPath("sh", os.Getenv("PATH"))
-	if err != nil {
-		return 0, err
-	}
-	return syscall.ForkExec(sh, append([]string{"sh", path}, args[1:]...), attr)
-}
-
-// isPlainScript reports whether path holds text without a #! line. An empty
-// file does not count: a truncated program would succeed without doing anything.
-func isPlainScript(path string) bool {
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	head := make([]byte, 128)
-	n, _ := f.Read(head) // exec reports an unreadable file
-	return n > 0 && bytes.IndexByte(head[:n], 0) < 0 && !bytes.HasPrefix(head, []byte("#!"))
 }

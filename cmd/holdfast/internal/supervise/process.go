@@ -76,8 +76,10 @@ type spec struct {
 	Limits    Limits
 }
 
-// A report is a message from the supervisor, the last unless Lingering is set.
+// A report is a message from the supervisor. It is the last one, unless Starting
+// or Lingering is set.
 type report struct {
+	Starting   bool // the command is about to start
 	Lingering  bool
 	StartError string
 	Result     Result
@@ -95,9 +97,9 @@ var running sync.Map // set of *Process, for KillAll
 
 // Start starts a supervisor for c. On success the caller must call Wait once.
 func Start(c Command) (*Process, error) {
-	self, err := executable()
+	self, args, err := Self(supervisorName, protocol)
 	if err != nil {
-		return nil, fmt.Errorf("find own executable: %w", err)
+		return nil, err
 	}
 	stdin, err := openInput(c.Stdin, c.TempDirs)
 	if err != nil {
@@ -113,7 +115,6 @@ func Start(c Command) (*Process, error) {
 		return nil, errors.Join(err, controlR.Close(), controlW.Close())
 	}
 
-	args := []string{supervisorName, protocol}
 	files := []uintptr{stdin.Fd(), c.Stdout.Fd(), c.Stderr.Fd()}
 	for _, f := range []*os.File{controlR, reportW, c.Hold} {
 		if f == nil {
@@ -167,13 +168,15 @@ func (p *Process) Wait() (Result, error) {
 	defer running.Delete(p)
 	defer p.control.Close()
 	defer p.reports.Close()
-	r, err := p.lastReport()
+	r, starting, err := p.lastReport()
 	for {
 		if _, err := syscall.Wait4(p.pid, nil, 0, nil); err != syscall.EINTR {
 			break
 		}
 	}
 	switch {
+	case err != nil && !starting:
+		return Result{}, errors.New("the supervisor process ended before it could start the command")
 	case err != nil:
 		// The session's ID cannot be reused while the session has members.
 		for (tree{p.pid, listProcs}).signal(syscall.SIGKILL) {
@@ -186,13 +189,20 @@ func (p *Process) Wait() (Result, error) {
 	return r.Result, nil
 }
 
-func (p *Process) lastReport() (report, error) {
-	for reports := gob.NewDecoder(p.reports); ; {
+// lastReport also returns whether the supervisor got as far as the command.
+func (p *Process) lastReport() (last report, starting bool, err error) {
+	reports := gob.NewDecoder(p.reports)
+	for {
 		var r report
-		if err := reports.Decode(&r); err != nil || !r.Lingering {
-			return r, err
+		if err := reports.Decode(&r); err != nil {
+			return report{}, starting, err
 		}
-		if p.onLinger != nil {
+		switch {
+		case r.Starting:
+			starting = true
+		case !r.Lingering:
+			return r, starting, nil
+		case p.onLinger != nil:
 			p.onLinger()
 		}
 	}

@@ -14,24 +14,28 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"example.com/holdfast/internal/android"
 )
 
 const (
 	// A supervisor's arguments are these two, then the descriptor numbers of the
-	// control pipe, the report pipe and Command.Hold.
+	// control pipe, the report pipe and Command.Hold. The name is only for ps:
+	// the system linker does not pass it on.
 	supervisorName = "holdfast-supervisor"
-	protocol       = "protocol-1"
+	protocol       = "--supervisor-protocol-2"
 
 	pollInterval = 100 * time.Millisecond
 	minHoldFD    = 100 // above the descriptors that scripts redirect
 )
 
 func init() {
-	if len(os.Args) < 4 || os.Args[0] != supervisorName || os.Args[1] != protocol {
+	args := android.Self.Args
+	if len(args) < 4 || args[1] != protocol {
 		return
 	}
 	var fds []uintptr
-	for _, arg := range os.Args[2:] {
+	for _, arg := range args[2:] {
 		fd, _ := strconv.Atoi(arg) // formatted by the parent
 		syscall.CloseOnExec(fd)
 		fds = append(fds, uintptr(fd))
@@ -97,12 +101,13 @@ func (s *supervisor) run() error {
 	if err != nil {
 		return err
 	}
+	s.reports.Encode(report{Starting: true})
 	s.pid, err = forkExec(s.Path, s.Args, &syscall.ProcAttr{
 		Env: os.Environ(), Files: []uintptr{0, stdout.w.Fd(), stderr.w.Fd()},
 		Sys: &syscall.SysProcAttr{Setpgid: true}, // keeps `kill 0` away from us
 	})
 	if err != nil {
-		return fmt.Errorf("start %s: %w", s.Path, err)
+		return err
 	}
 
 	if !s.await(stdout.failed) {

@@ -9,6 +9,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"example.com/holdfast/cmd/holdfast/internal/supervise"
 )
 
 // A Process is a child process. It uses raw system calls because os/exec uses
@@ -19,9 +21,13 @@ type Process struct {
 	Done  chan struct{} // closed when all output has been read
 }
 
-// Start runs the program at the absolute path and calls visit for each line of
-// its stdout and stderr.
-func Start(path string, args []string, visit func(line string)) (*Process, error) {
+// Start runs this program with args and calls visit for each line of its stdout
+// and stderr.
+func Start(args []string, visit func(line string)) (*Process, error) {
+	path, argv, err := supervise.Self(append([]string{"holdfast"}, args...)...)
+	if err != nil {
+		return nil, err
+	}
 	r, w, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -33,7 +39,7 @@ func Start(path string, args []string, visit func(line string)) (*Process, error
 		return nil, err
 	}
 	defer null.Close()
-	pid, err := syscall.ForkExec(path, append([]string{path}, args...), &syscall.ProcAttr{
+	pid, err := syscall.ForkExec(path, argv, &syscall.ProcAttr{
 		Env:   os.Environ(),
 		Files: []uintptr{null.Fd(), w.Fd(), w.Fd()},
 	})

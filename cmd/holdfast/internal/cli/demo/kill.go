@@ -23,12 +23,8 @@ const stallAt = 15
 
 // start runs this program as a worker and records its output in the ledger.
 func (d *demo) start(label string, stalled chan<- struct{}, args ...string) (*child.Process, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
 	args = append([]string{"demo-worker", "--dir", d.sess.Dir, "--label", label}, args...)
-	return child.Start(self, args, func(text string) {
+	return child.Start(args, func(text string) {
 		if d.ledger.record(label, text) && stalled != nil {
 			close(stalled)
 		}

@@ -42,12 +42,12 @@ func TruncateRunes(s string, limit int) string {
 	return s
 }
 
-// Time formats t in local time, or as "-" if it is zero.
+// Time formats t in local time with the name of the zone, or as "-" if it is zero.
 func Time(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
-	return t.Local().Format("2006-01-02 15:04:05")
+	return t.Local().Format("2006-01-02 15:04:05 MST")
 }
 
 // Plural formats a count and a noun, adding "s" unless n is 1.

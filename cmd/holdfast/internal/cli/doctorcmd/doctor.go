@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -159,7 +158,7 @@ func examine(ctx context.Context, sess *session.Session, f doctorFlags) error {
 // skippedChecks maps each check to skip to the reason.
 func skippedChecks(sess *session.Session, f doctorFlags) map[string]string {
 	out := map[string]string{}
-	if sess.InTermux() || runtime.GOOS == "android" {
+	if sess.InTermux() {
 		out["rename_no_replace"] = "this call crashes on Android 8; on later versions, add --try rename_no_replace"
 	}
 	for _, name := range f.try {

@@ -149,10 +149,6 @@ func (j *killJournal) pace(from uint64) (time.Duration, bool) {
 
 // round starts a worker, kills it at a random moment and checks the store.
 func (k *killTest) round(ctx context.Context) error {
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	from := k.state.Steps
 	j := &killJournal{
 		tried: from, acknowledged: from,
@@ -165,7 +161,7 @@ func (k *killTest) round(ctx context.Context) error {
 	if k.sess.AllowUnsafeRoot {
 		args = append(args, "--allow-unsafe-root")
 	}
-	p, err := child.Start(self, args, j.note)
+	p, err := child.Start(args, j.note)
 	if err != nil {
 		return err
 	}

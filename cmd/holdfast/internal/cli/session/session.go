@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"io"
 	"os"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/android"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -41,6 +41,8 @@ type Session struct {
 	JSON            bool
 	AllowUnsafeRoot bool
 	Verbose         bool
+
+	SetupError error // from adapting to Termux; reported before the command runs
 
 	Args       []string       // the command line, for redacting errors
 	Command    string         // the command's path, for errors
@@ -84,5 +86,5 @@ const completionTimeout = time.Second
 
 // InTermux reports whether this is Termux on Android.
 func (sess *Session) InTermux() bool {
-	return sess.Env("TERMUX_VERSION") != "" || strings.Contains(sess.Env("PREFIX"), "com.termux")
+	return android.Prefix(sess.Env) != ""
 }

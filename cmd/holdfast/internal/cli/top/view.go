@@ -108,7 +108,7 @@ func (m *model) head() []string {
 	const name = "holdfast top "
 	title, second := m.text("%s", name+m.dir), ""
 	if m.now != nil {
-		at := m.now.At.Local().Format("15:04:05")
+		at := m.now.At.Local().Format("15:04:05 MST")
 		width := max(1, m.width-len(at)-1)
 		title = display.Pad(name+display.TruncateMiddle(display.Printable(m.dir), width-len(name)), width, false) + " " + at
 	}
