@@ -3,7 +3,7 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence liveness liveness-memory liveness-file redis arm64 cross interop bench backlogs demo release man api
+.PHONY: help check test race fuzz evidence liveness liveness-memory liveness-file redis termux weight cross interop bench backlogs demo release man api
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -47,8 +47,11 @@ redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (
 			$(GO) test -v -timeout 30m -skip "$$skip" ./engine/redis/...; \
 	done
 
-arm64: ## run the tests of the store on linux/arm64 under qemu (needs qemu-user-static and root)
-	.ci/arm64 --demo
+termux: ## run the Android build under qemu in a Termux-like root (see .ci/termux for the packages)
+	.ci/termux
+
+weight: ## print the Android binaries' sizes and the compiler's peak memory (needs GNU time)
+	.ci/weight --memory
 
 cross: ## compile for the systems that .ci/run covers only in part
 	set -e; for t in darwin/arm64 freebsd/amd64 linux/arm; do \

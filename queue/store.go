@@ -116,6 +116,12 @@ type Store interface {
 	// The next claim may still find nothing.
 	WaitDue(ctx context.Context, queues ...string) error
 
+	// NextDue is WaitDue without the wait. If WaitDue would return at once, ready
+	// is true and next is zero. Otherwise next is the earliest time, on the
+	// store's clock, at which a scheduled message or a tick is due or a rate limit
+	// allows a claim again. It is zero if there is no such time.
+	NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error)
+
 	// WaitCancelled blocks until some of 1 to 10,000 claims are cancelled or no
 	// longer valid, and returns their receipts. An [ExtendChange] shows which.
 	WaitCancelled(ctx context.Context, receipts ...Receipt) ([]Receipt, error)

@@ -1,6 +1,8 @@
 package worker
 
 import (
+	"context"
+
 	"example.com/holdfast/internal/autocollect"
 )
 
@@ -17,6 +19,20 @@ func (w *worker) collecting() (end func()) {
 	return func() {
 		w.stop()
 		stop()
+	}
+}
+
+// collectOnce frees the space of the messages that a run has finished.
+func (w *worker) collectOnce(ctx context.Context) {
+	if w.o.CollectEvery == 0 || ctx.Err() != nil {
+		return
+	}
+	freed, err := w.store.CollectGarbage(ctx)
+	if cancelledBy(ctx, err) {
+		err = nil // the next run starts with a collection
+	}
+	if freed > 0 || err != nil {
+		w.logCollection(freed, err)
 	}
 }
 

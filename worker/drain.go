@@ -23,14 +23,23 @@ const (
 	settleTimeout = 10 * time.Second
 )
 
-// drain stops claiming and starts the shutdown.
+// stopClaiming starts the shutdown, in which handlers may run for most.
+func (w *worker) stopClaiming(most time.Duration) {
+	if w.phase != running {
+		return
+	}
+	w.phase = finishing
+	w.until = w.now.Add(max(most, 0))
+	w.stop()
+	w.unwatch()
+}
+
+// drain starts a shutdown that may interrupt work, and reports it.
 func (w *worker) drain(most time.Duration) {
 	if w.phase != running {
 		return
 	}
-	w.phase, w.until = finishing, w.now.Add(max(most, 0))
-	w.stop()
-	w.unwatch()
+	w.stopClaiming(most)
 	for _, m := range w.jobs {
 		if m.held {
 			w.release(m, ErrDraining)

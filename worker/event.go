@@ -98,7 +98,7 @@ var logMessages = map[EventKind]string{
 	EventDamaged:   "damaged payload",
 	eventUncertain: "uncertain commit",
 	eventJumped:    "clock jumped or process was suspended",
-	EventUnhandled: "no handler for this kind; leaving such messages to other workers",
+	EventUnhandled: "cannot handle the message; leaving it to other workers",
 	eventAlone:     "running a repeatedly reaped message alone",
 	eventPostponed: "not claiming until the running handlers finish, to run a repeatedly reaped message alone",
 

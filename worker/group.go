@@ -54,24 +54,33 @@ func Add[T any](g *Group, q queue.Queue[T], h Handler[T], o Options) {
 
 // Run is [Run] for the queues of the group.
 func (g *Group) Run(ctx context.Context) error {
-	o, err := g.o.checked()
+	w, err := g.newWorker(ctx)
 	if err != nil {
 		return err
 	}
+	return w.run(ctx)
+}
+
+// newWorker validates the group and returns the state for one run.
+func (g *Group) newWorker(ctx context.Context) (*worker, error) {
+	o, err := g.o.checked()
+	if err != nil {
+		return nil, err
+	}
 	if g.err != nil {
-		return g.err
+		return nil, g.err
 	}
 	o.hooks = o.hooks.from(ctx)
 	if len(g.sources) == 0 {
-		return fmt.Errorf("the group has no queue; call Add: %w", queue.ErrInvalid)
+		return nil, fmt.Errorf("the group has no queue; call Add: %w", queue.ErrInvalid)
 	}
 	sources := slices.Clone(g.sources)
 	for i, s := range sources {
 		if sources[i].run, err = wrap(s.run, s.o.Middleware); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return newWorker(ctx, g.store, sources, o).run(ctx)
+	return newWorker(ctx, g.store, sources, o), nil
 }
 
 func (g *Group) add(s source, store queue.Store) error {

@@ -81,6 +81,7 @@ func (w *worker) finish(m *job, v verdict) {
 		w.emit(e, v.cause)
 	}
 	w.survived(m, v)
+	w.noteSnooze(m, v)
 	if v.action == ActionUnhandled {
 		m.source.yieldUntil = w.now.Add(yieldPeriod)
 	}

@@ -58,6 +58,21 @@ func TestClockJumps(t *testing.T) {
 	}
 }
 
+// A suspend stops the timer that WaitDue has set for the message.
+func TestWorkDueDuringASuspendStartsWhenTheJumpIsSeen(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.schedule("a", time.Hour)
+		w := s.start(Options{}, succeed)
+		s.pass(3 * time.Second)
+		s.skew.Add(int64(2 * time.Hour)) // unlike jump, this does not wake the store
+		for len(s.seen(eventJumped)) == 0 {
+			s.pass(time.Second)
+		}
+		s.wantCounters("claimed 1, completed 1")
+		w.wantStop()
+	})
+}
+
 // Messages claimed during a clock jump are renewed first.
 func TestJumpDuringAClaim(t *testing.T) {
 	withFixture(t, func(s *fixture) {

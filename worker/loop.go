@@ -46,6 +46,7 @@ type worker struct {
 	isolation isolation
 	slow      slowCalls
 	repeats   repeats
+	untilIdle *untilIdle // nil in Run
 
 	claimLimit   int  // below Concurrency after a claim was refused as too large
 	passed       bool // the last batch skipped a queue whose claims are failing
@@ -180,6 +181,7 @@ func (w *worker) call() {
 	if w.renew() || w.reap() || w.writeProgress() || w.work() {
 		return
 	}
+	w.checkIdle()
 }
 
 // begin runs call in the background. The loop then runs the function it returns.
@@ -240,7 +242,7 @@ func (w *worker) failed(op string, p *callBackoff, err error) {
 	switch {
 	case w.fatal(err):
 		giveUp.Failures = 1
-	case op != "reap" && op != "watch" && w.o.StoreFailures > 0 && p.failures-p.uncounted >= w.o.StoreFailures:
+	case w.o.StoreFailures > 0 && w.countedFailures(op, p) >= w.o.StoreFailures:
 		giveUp.Failures = p.failures
 	default:
 		w.emit(e, "")
@@ -249,6 +251,20 @@ func (w *worker) failed(op string, p *callBackoff, err error) {
 	e.Delay = 0 // there is no retry
 	w.emit(e, "")
 	w.fail(giveUp)
+}
+
+// countedFailures returns how many of the consecutive failures of op count
+// towards StoreFailures. Handlers do not depend on reaps and watches, but the
+// end of RunUntilIdle does.
+func (w *worker) countedFailures(op string, p *callBackoff) int {
+	background := op == "reap" || op == "watch"
+	switch {
+	case background && (w.untilIdle == nil || len(w.jobs) > 0):
+		return 0
+	case w.untilIdle != nil:
+		return p.failures
+	}
+	return p.failures - p.uncounted
 }
 
 // temporary reports whether err describes a condition that ends without a

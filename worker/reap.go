@@ -103,6 +103,9 @@ func (w *worker) nextReap() {
 		return
 	}
 	w.reapSet = 0
+	if w.untilIdle != nil {
+		w.untilIdle.reaped = true
+	}
 	spread := w.o.ReapEvery / 10
 	// Keep a postponement from during the call.
 	if next := w.now.Add(w.o.ReapEvery - spread + w.o.hooks.draw(2*spread)); next.After(w.reapAt) {

@@ -129,6 +129,14 @@ func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
 	return s.operations.WaitDue(ctx, queues...)
 }
 
+// NextDue is WaitDue without the wait. If WaitDue would return at once, ready
+// is true and next is zero. Otherwise next is the earliest time, on the
+// store's clock, at which a scheduled message or a tick is due or a rate limit
+// allows a claim again. It is zero if there is no such time.
+func (s *Store) NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error) {
+	return s.operations.NextDue(ctx, queues...)
+}
+
 // WaitCancelled blocks until some of 1 to 10,000 claims are cancelled or no
 // longer valid, and returns their receipts. An [queue.ExtendChange] shows which.
 func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) ([]queue.Receipt, error) {

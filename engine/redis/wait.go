@@ -81,6 +81,18 @@ func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
 	})
 }
 
+// NextDue implements queue.Store.
+func (s *Store) NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error) {
+	if err := checkQueues(queues); err != nil {
+		return time.Time{}, false, err
+	}
+	all, err := s.r.scan(ctx, "due", queues, false)
+	if err != nil || all.Next == 0 {
+		return time.Time{}, all.Found != "", err
+	}
+	return time.UnixMilli(all.Next), false, nil
+}
+
 // WaitOutcome implements queue.Store. It returns an outcome only when the
 // required replicas have it.
 func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {

@@ -16,7 +16,6 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/worker"
@@ -33,9 +32,9 @@ func send(ctx context.Context, m *queue.Received[Mail]) error {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	url := cmp.Or(os.Getenv("HOLDFAST_STORE"), "mail-store")
-	store, err := storeurl.OpenOrCreate(ctx, url, &storeurl.Options{
-		File: &holdfast.Options{OnDeadOwner: holdfast.AutoRecover}, // recover after a kill
+	dir := cmp.Or(os.Getenv("HOLDFAST_DIR"), "mail-store")
+	store, err := holdfast.OpenOrCreate(ctx, dir, &holdfast.Options{
+		OnDeadOwner: holdfast.AutoRecover, // recover after a kill
 	})
 	if err != nil {
 		log.Fatal(err)

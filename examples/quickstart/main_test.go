@@ -44,7 +44,7 @@ func TestReadmeShowsThisProgram(t *testing.T) {
 // This follows the README's instructions. Package v2 tests kills inside commits.
 func TestRestartSendsRemainingMail(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "store")
-	t.Setenv("HOLDFAST_STORE", dir)
+	t.Setenv("HOLDFAST_DIR", dir)
 	var output string
 	readUntilSent := func(p *reexec.Process, to string) {
 		for !strings.Contains(output, "sent mail to "+to) {

@@ -16,5 +16,5 @@ mkfifo "$tmp/url"
 pids=$!
 read -r url <"$tmp/url"
 
-SPOOL_URL=$url ./spool run --until-complete
+SPOOL_URL=$url ./spool run --until-complete --max-delay 1s
 holdfast --store "$SPOOL_STORE" failed ls

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/validate"
@@ -161,4 +162,17 @@ func (s *Store) WaitDue(ctx context.Context, names ...string) error {
 		return err
 	}
 	return s.backend.Await(ctx, func(tx *Tx) (bool, int64) { return tx.due(names) })
+}
+
+// NextDue implements queue.Store.
+func (s *Store) NextDue(ctx context.Context, names ...string) (next time.Time, ready bool, err error) {
+	var millis int64
+	ready, err = read(ctx, s.client, CheckQueues(names), call("due", names), func(tx *Tx) (due bool, _ error) {
+		due, millis = tx.due(names)
+		return due, nil
+	})
+	if err != nil || millis == 0 {
+		return time.Time{}, ready, err
+	}
+	return time.UnixMilli(millis), false, nil
 }

@@ -66,6 +66,10 @@ func (s *fixture) calls() []call {
 		{"Outcome", func(ctx context.Context) error { return errOf(s.Store.Outcome(ctx, r.Ref())) }},
 		{"WaitOutcome", func(ctx context.Context) error { return errOf(s.Store.WaitOutcome(ctx, r.Ref())) }},
 		{"Children", func(ctx context.Context) error { return errOf(s.Store.Children(ctx, r.Ref())) }},
+		{"NextDue", func(ctx context.Context) error {
+			_, _, err := s.Store.NextDue(ctx, mail)
+			return err
+		}},
 		{"FirePeriodic", func(ctx context.Context) error { return errOf(s.Store.FirePeriodic(ctx)) }},
 		{"WaitCancelled", func(ctx context.Context) error { return errOf(s.Store.WaitCancelled(ctx, altered(r, future))) }},
 		{"Cancel", func(ctx context.Context) error { return errOf(s.Store.Cancel(ctx, r.Ref())) }},

@@ -20,6 +20,7 @@ var dueCases = []testCase{
 	{"an update wakes", dueUpdate},
 	{"wakes every waiter", dueMany},
 	{"no wake-up is missed", dueNoneMissed},
+	{"the next due time", dueNext},
 	{"refused names", dueRefused},
 }
 
@@ -198,6 +199,30 @@ func dueNoneMissed(s *fixture) {
 	s.wait(queue.WaitOptions{})
 }
 
+func (s *fixture) wantNextDue(wantNext time.Time, wantReady bool, names ...string) {
+	s.Helper()
+	next, ready, err := s.Store.NextDue(s.ctx, names...)
+	s.must(err)
+	if !next.Equal(wantNext) || ready != wantReady {
+		s.Fatalf("NextDue(%q) = %v, %v; want %v, %v", names, next, ready, wantNext, wantReady)
+	}
+}
+
+func dueNext(s *fixture) {
+	now := s.Now()
+	s.wantNextDue(time.Time{}, false)
+	s.put(mail, "a", s.after(3*minute))
+	s.put(spool, "b", s.after(2*minute))
+	s.wantNextDue(now.Add(3*minute), false, mail)
+	s.wantNextDue(now.Add(2*minute), false, mail, spool)
+	s.Advance(2 * minute)
+	s.wantNextDue(time.Time{}, true, mail, spool)
+	s.take(spool, "b")
+	s.wantNextDue(now.Add(3*minute), false)
+}
+
 func dueRefused(s *fixture) {
+	_, _, err := s.Store.NextDue(s.ctx, mail, "a//b")
+	s.is(err, queue.ErrInvalidName)
 	s.is(s.Store.WaitDue(s.ctx, mail, "a//b"), queue.ErrInvalidName)
 }

@@ -3,6 +3,7 @@ package conformance
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -73,6 +74,7 @@ func (s *fixture) parkDue(names ...string) *waiter {
 // isDue calls WaitDue, which must not block.
 func (s *fixture) isDue(names ...string) {
 	s.Helper()
+	s.wantNextDue(time.Time{}, true, names...)
 	s.atOnce("WaitDue", func(ctx context.Context) (queue.Status, error) {
 		return queue.Status{}, s.Store.WaitDue(ctx, names...)
 	})

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -94,7 +95,10 @@ func interpreterOf(path string) ([]string, error) {
 // envProgram returns the program that env runs for the argument of a #! line,
 // or "" if options, assignments or expansions make that uncertain.
 func envProgram(argument string) string {
-	name, _ := cutWord(strings.TrimLeft(strings.TrimPrefix(argument, "-S"), " \t"))
+	name := argument // only macOS splits it into words by itself
+	if words, split := strings.CutPrefix(argument, "-S"); split || runtime.GOOS == "darwin" {
+		name, _ = cutWord(strings.TrimLeft(words, " \t"))
+	}
 	if strings.HasPrefix(name, "-") || strings.ContainsAny(name, `=$\'"`) {
 		return ""
 	}

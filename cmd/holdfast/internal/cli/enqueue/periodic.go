@@ -141,12 +141,8 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 		if p.KeepAll {
 			schedule += ", keep all"
 		}
-		next := display.Time(p.Next)
-		if !p.Next.IsZero() {
-			next += p.Next.Local().Format(" MST") // which may differ from the schedule's zone
-		}
 		payload := display.Printable(string(display.AppendCompact(nil, p.Message.Payload)))
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\n", p.Queue, p.Name, schedule, next, p.Skipped, display.TruncateRunes(payload, 40))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\n", p.Queue, p.Name, schedule, display.Time(p.Next), p.Skipped, display.TruncateRunes(payload, 40))
 	}
 }
 

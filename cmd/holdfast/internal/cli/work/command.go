@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
@@ -23,7 +24,19 @@ import (
 	"example.com/holdfast/worker"
 )
 
-const exDataErr = 65 // EX_DATAERR of sysexits.h
+// Exit statuses with a meaning, as in sysexits.h.
+const (
+	exDataErr  = 65 // the message is bad
+	exTempFail = 75 // try later
+)
+
+// The delay after exTempFail, and the pause after a failed start, double each
+// time.
+const (
+	firstLaterDelay   = time.Minute
+	firstStartPause   = 100 * time.Millisecond
+	longestStartPause = 30 * time.Second
+)
 
 // A command is the handler of `work`: it runs one process tree per message.
 type command struct {
@@ -36,6 +49,10 @@ type command struct {
 	claiming context.Context         // ends when the drain begins
 	shutdown context.CancelCauseFunc // ends claiming
 	drain    time.Duration
+
+	maxDelay     time.Duration // after exTempFail
+	mustStart    bool          // a failed start ends the worker
+	failedStarts atomic.Uint64 // since the last successful one
 
 	running sync.WaitGroup
 	active  sync.Map // message ID → channel closed when its tree has ended
@@ -55,10 +72,9 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 	var stdout resultBuffer
 	end, err := c.run(ctx, m.Delivery, &stdout, log)
 	if err != nil {
-		// As for an unknown kind, the message is not at fault and another worker
-		// may be able to run it.
-		return clierr.Wrapf(worker.ErrUnknownKind, "the command was not started: %v", err)
+		return c.notStarted(ctx, fmt.Errorf("the command was not started: %w", err))
 	}
+	c.failedStarts.Store(0)
 	outputLost := end.StdoutError != "" && c.template.NeedStdout
 	if outputLost {
 		err := fmt.Errorf("the command's output was lost, so its message was not acked: %s", end.StdoutError)
@@ -73,6 +89,11 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 		return commandError("interrupted: ", end)
 	case end.Status.ExitStatus() == exDataErr:
 		return worker.Fail(commandError("", end))
+	case end.Status.ExitStatus() == exTempFail:
+		uncounted := m.Receipt.Attempt - 1 - m.Failures - m.Expiries
+		delay := doubled(firstLaterDelay, c.maxDelay, uncounted)
+		log.Info("the command asked to try later", "delay", delay)
+		return clierr.Wrapf(worker.Snooze(delay), "%v", commandError("", end))
 	case end.Status != 0:
 		return commandError("", end)
 	case outputLost, c.result != "" && end.StdoutError != "":
@@ -85,6 +106,31 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 		return m.SetResult(result)
 	}
 	return nil
+}
+
+// notStarted handles a command that could not be started. The message is not at
+// fault and another worker may be able to run it. The next message would fare no
+// better, so the worker either ends or keeps the slot idle for a while.
+func (c *command) notStarted(ctx context.Context, err error) error {
+	if c.mustStart {
+		c.shutdown(clierr.With(err, clierr.Details{External: true}))
+		return clierr.Wrapf(worker.Snooze(0), "%v", err)
+	}
+	earlier := c.failedStarts.Add(1) - 1
+	select {
+	case <-time.After(doubled(firstStartPause, longestStartPause, earlier)):
+	case <-ctx.Done():
+	case <-c.claiming.Done():
+	}
+	return clierr.Wrapf(worker.ErrUnknownKind, "%v", err)
+}
+
+// doubled returns first doubled n times, but no more than limit.
+func doubled(first, limit time.Duration, n uint64) time.Duration {
+	for ; n > 0 && first < limit; n-- {
+		first *= 2
+	}
+	return min(first, limit)
 }
 
 // stopped returns the message without counting a failure, and gives the log the

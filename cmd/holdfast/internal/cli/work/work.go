@@ -3,8 +3,8 @@
 package work
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"os"
@@ -36,6 +36,8 @@ type config struct {
 	result        string // format of --result
 	recover       bool
 	untilComplete bool
+	untilIdle     bool
+	budget        time.Duration // zero: none
 	verbose       bool
 }
 
@@ -52,6 +54,7 @@ HOLDFAST_ID. Its exit status decides what happens to the message:
 
   0      completed
   65     failed, with no retry
+  75     tried again later, without counting a failure; for being offline
   other  retried with backoff, and failed after --max-failures
 
 The worker renews leases and logs to stderr. Press Ctrl-C once to let running
@@ -59,6 +62,7 @@ commands finish, or twice to kill them. See "holdfast help workers" for the
 environment, results and signals.`,
 		Example: `  holdfast work mail -- ./send-mail.sh
   holdfast work mail -c 4 --timeout 1m --collect-every 1h -- ./send-mail.sh
+  holdfast work mail --until-idle --budget 5m -- ./send-mail.sh
   holdfast work sizes --until-complete --result json -- wc -c`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -97,6 +101,12 @@ environment, results and signals.`,
 				return clierr.Usagef("--grace %s: must not be negative", w.limits.Grace)
 			case w.drain < 0:
 				return clierr.Usagef("--drain %s: must not be negative", w.drain)
+			case w.untilComplete && w.untilIdle:
+				return clierr.Usagef("give --until-complete or --until-idle, not both")
+			case cmd.Flags().Changed("budget") && !w.untilIdle:
+				return clierr.Usagef("--budget requires --until-idle")
+			case cmd.Flags().Changed("budget") && w.budget <= 0:
+				return clierr.Usagef("--budget %s: must be positive", w.budget)
 			}
 			switch given := cmd.Flags().Changed; { // the worker fits a default to the other delay
 			case !given("base-delay"):
@@ -132,6 +142,8 @@ environment, results and signals.`,
 	flags.BoolVar(&w.recover, "recover", false, "recover the store automatically after a crash")
 	flags.BoolVar(&o.Fair, "fair", false, "take turns between keys instead of claiming the oldest first")
 	flags.BoolVar(&w.untilComplete, "until-complete", false, "exit with 0 once nothing is pending or processing, even if messages failed")
+	flags.BoolVar(&w.untilIdle, "until-idle", false, "run what is ready, print when more is due and exit with 0; for cron")
+	flags.DurationVar(&w.budget, "budget", 0, "with --until-idle, stop claiming after this long, and --drain")
 	flags.BoolVarP(&w.verbose, "verbose", "v", false, "also log completed messages")
 	return cmd
 }
@@ -139,6 +151,9 @@ environment, results and signals.`,
 func work(ctx context.Context, sess *session.Session, w config) error {
 	path, err := supervise.LookPath(w.argv[0], sess.Env("PATH"))
 	if err != nil {
+		return clierr.Usagef("%v", err)
+	}
+	if err := supervise.Check(path); err != nil {
 		return clierr.Usagef("%v", err)
 	}
 	stdout, flushStdout, err := asFile(sess.Stdout)
@@ -162,6 +177,8 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 		},
 		env: []string{"HOLDFAST_STORE=" + sess.URL.Raw(), "HOLDFAST_DIR=" + sess.Dir, "HOLDFAST_LEASE=" + w.options.Lease.String()},
 		log: log, drain: w.drain, result: w.result, kinds: w.kinds,
+		maxDelay:  cmp.Or(w.options.Retry.Max, max(w.options.Retry.Base, rules.DefaultMaxDelay)),
+		mustStart: w.untilComplete || w.untilIdle,
 	}
 	options := sess.Options()
 	if w.recover {
@@ -182,22 +199,19 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 		}
 		sess.WarnMisspelled(ctx, s, w.queue)
 		sess.Tip("processing messages from %s; press Ctrl-C to stop", w.queue)
-		if complete, err := c.consume(ctx, s, w); err != nil || !complete {
+		end, err := c.consume(ctx, s, w)
+		if err != nil || !end.reached {
 			return err
 		}
 		st, err := s.Status(context.WithoutCancel(ctx), only)
 		if err != nil {
 			return err
 		}
-		if failed := st.Queues[w.queue].Failed; sess.JSON {
-			log.Info("complete", "queue", w.queue, "failed", failed)
+		if sess.JSON {
+			end.log(log, w, st.Queues[w.queue])
 		} else {
 			flushLog()
-			hint := ""
-			if failed > 0 {
-				hint = "; run: " + sess.Suggest("holdfast failed ls %s {store}", w.queue)
-			}
-			sess.Note("complete", "%s has no more work; %d failed%s", w.queue, failed, hint)
+			end.print(sess, w, st.Queues[w.queue])
 		}
 		return nil
 	})
@@ -232,42 +246,4 @@ func openHolder(ctx context.Context, s session.FileStore, w config, log *slog.Lo
 		}
 		log.Warn("reaped leases to start on a full disk", "queue", w.queue, "count", len(reaped))
 	}
-}
-
-// consume runs the worker until it has drained and all its commands have ended.
-// It reports whether --until-complete ended it.
-func (c *command) consume(ctx context.Context, s session.Store, w config) (complete bool, err error) {
-	c.claiming, c.shutdown = context.WithCancelCause(ctx)
-	if w.untilComplete {
-		c.running.Go(func() {
-			err := awaitComplete(c.claiming, s, w.queue)
-			complete = err == nil
-			c.shutdown(err)
-		})
-	}
-	w.options.Logger = c.log
-	err = worker.Run(c.claiming, queue.New[json.RawMessage](s, w.queue), c.handle, w.options)
-	c.shutdown(nil)
-	c.running.Wait()
-	if cause := context.Cause(c.claiming); err == nil && !errors.Is(cause, context.Canceled) {
-		err = cause
-	}
-	return complete, err
-}
-
-// awaitComplete blocks until the queue has no live message and the ticks that
-// were due have run. It fires them after the first wait, so that a full store
-// can drain before it has to accept them.
-func awaitComplete(ctx context.Context, s session.Store, name string) error {
-	quiet := func(error) {} // the worker logs outages
-	only := queue.WaitOptions{Queues: []string{name}}
-	if _, err := session.Wait(ctx, s, only, quiet); err != nil {
-		return err
-	}
-	fire := func() (time.Duration, error) { return s.FirePeriodic(ctx) }
-	if _, err := session.WhileUnavailable(ctx, quiet, fire); err != nil {
-		return err
-	}
-	_, err := session.Wait(ctx, s, only, quiet)
-	return err
 }

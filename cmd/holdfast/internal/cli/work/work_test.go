@@ -59,7 +59,7 @@ func TestWorkExitStatus(t *testing.T) {
 		{"done", "exit 0", "", 1},
 		{"bad data", "echo no such mailbox >&2; exit 65", "exit status 65: no such mailbox", 1},
 		{"bad data, silent", "exit 65", "exit status 65", 1},
-		{"temporary", "echo busy >&2; exit 75", "exit status 75: busy", 3},
+		{"offline more often than --max-failures", `test "$HOLDFAST_ATTEMPT" = 5 || exit 75`, "", 5},
 		{"other exit status", "echo first >&2; echo last >&2; exit 1", "exit status 1: first\nlast", 3},
 		{"a signal", "kill -9 $$", "ended by signal 9 (killed)", 3},
 		{"succeeds eventually", `test "$HOLDFAST_ATTEMPT" = 3`, "", 3},
@@ -119,6 +119,8 @@ func TestWorkRefusesInvalidCommands(t *testing.T) {
 		{"work", "chat", "--", "sh"}, {"work", "chat", "--", "plain"}, {"work", "chat", "--", plain}, {"work", "chat", "--", dir},
 		{"work", "chat", "--lease", "none", "--", "/bin/sh"}, {"work", "chat", "-c", "0", "--", "/bin/sh"},
 		{"work", "chat", "--max-failures", "0", "--", "/bin/sh"}, {"work", "chat", "--max-expiries", "0", "--", "/bin/sh"}, {"work", "chat", "--timeout", "-1s", "--", "/bin/sh"},
+		{"work", "chat", "--until-idle", "--until-complete", "--", "/bin/sh"}, {"work", "chat", "--budget", "1s", "--", "/bin/sh"},
+		{"work", "chat", "--until-idle", "--budget", "0s", "--", "/bin/sh"},
 	} {
 		if got := s.Run(args...); got.Code != clierr.ExitUsage {
 			t.Errorf("%q: %+v", args, got)
@@ -126,28 +128,6 @@ func TestWorkRefusesInvalidCommands(t *testing.T) {
 	}
 	if got := s.Run("work", "a/ack", "--", "/bin/sh"); got.Code != clierr.ExitUsage {
 		t.Errorf("%+v", got)
-	}
-}
-
-// A command that could not be started is no failure of its message.
-func TestWorkDoesNotCountAFailedStart(t *testing.T) {
-	s := clitest.NewStore(t)
-	s.Must("enqueue", "chat", "1", "--id", "m")
-	gone := filepath.Join(t.TempDir(), "gone")
-	if err := os.WriteFile(gone, []byte("#!/does/not/exist\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	done := make(chan clitest.Result)
-	go func() { done <- s.FeedFrom(ctx, strings.NewReader(""), "work", "chat", "--", gone) }()
-	until(s, "released", func(q forms.Queue) bool { return q.Counters.Released >= 1 })
-	stop()
-	if got := <-done; got.Code != 0 || !strings.Contains(got.Err, "the command was not started") {
-		t.Errorf("%+v", got)
-	}
-	if e := s.Entry("chat"); e.Uncounted != e.Attempts {
-		t.Errorf("%+v", e)
 	}
 }
 

@@ -1,0 +1,116 @@
+//go:build unix
+
+package work
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/worker"
+)
+
+var errBudget = errors.New("the time budget is used up")
+
+// An ending describes why the worker stopped.
+type ending struct {
+	reached    bool      // --until-complete or --until-idle ended it, and not a signal
+	overBudget bool      // --budget did
+	next       time.Time // when work is due, after --until-idle; zero: never
+}
+
+// consume runs the worker until it has drained and all its commands have ended.
+func (c *command) consume(ctx context.Context, s session.Store, w config) (end ending, err error) {
+	c.claiming, c.shutdown = context.WithCancelCause(ctx)
+	if w.budget > 0 {
+		timer := time.AfterFunc(w.budget, func() { c.shutdown(errBudget) })
+		defer timer.Stop()
+	}
+	if w.untilComplete {
+		c.running.Go(func() {
+			err := awaitComplete(c.claiming, s, w.queue)
+			end.reached = err == nil
+			c.shutdown(err)
+		})
+	}
+	w.options.Logger = c.log
+	q := queue.New[json.RawMessage](s, w.queue)
+	if w.untilIdle {
+		end.next, err = worker.RunUntilIdle(c.claiming, q, c.handle, w.options)
+		end.reached = ctx.Err() == nil
+	} else {
+		err = worker.Run(c.claiming, q, c.handle, w.options)
+	}
+	c.shutdown(nil)
+	c.running.Wait()
+	cause := context.Cause(c.claiming)
+	end.overBudget = cause == errBudget
+	if err == nil && !end.overBudget && !errors.Is(cause, context.Canceled) {
+		err = cause
+	}
+	return end, err
+}
+
+// awaitComplete blocks until the queue has no live message and the ticks that
+// were due have run. It fires them after the first wait, so that a full store
+// can drain before it has to accept them.
+func awaitComplete(ctx context.Context, s session.Store, name string) error {
+	quiet := func(error) {} // the worker logs outages
+	only := queue.WaitOptions{Queues: []string{name}}
+	if _, err := session.Wait(ctx, s, only, quiet); err != nil {
+		return err
+	}
+	fire := func() (time.Duration, error) { return s.FirePeriodic(ctx) }
+	if _, err := session.WhileUnavailable(ctx, quiet, fire); err != nil {
+		return err
+	}
+	_, err := session.Wait(ctx, s, only, quiet)
+	return err
+}
+
+// log reports the ending as the last JSON line.
+func (end ending) log(log *slog.Logger, w config, q queue.QueueStatus) {
+	log = log.With("queue", w.queue, "failed", q.Failed)
+	if w.untilComplete {
+		log.Info("complete")
+		return
+	}
+	log = log.With("pending", q.Pending, "paused", q.Paused, "over_budget", end.overBudget)
+	if !end.next.IsZero() {
+		log = log.With("next_due", end.next)
+	}
+	log.Info("idle")
+}
+
+// print reports the ending as text.
+func (end ending) print(sess *session.Session, w config, q queue.QueueStatus) {
+	failed := fmt.Sprint(q.Failed, " failed")
+	if q.Failed > 0 {
+		failed += "; run: " + sess.Suggest("holdfast failed ls %s {store}", w.queue)
+	}
+	if w.untilComplete {
+		sess.Note("complete", "%s has no more work; %s", w.queue, failed)
+		return
+	}
+	state := "is idle"
+	switch {
+	case q.Paused:
+		state = "is paused"
+	case end.overBudget:
+		state = "stopped at the end of --budget"
+	}
+	next := "next work is due at " + display.Time(end.next)
+	switch {
+	case end.next.IsZero():
+		next = "no work is due"
+	case !end.next.After(sess.Now()):
+		next = "more work is ready now"
+	}
+	sess.Note("idle", "%s %s; %s; %d pending, %s", w.queue, state, next, q.Pending, failed)
+}

@@ -1,0 +1,20 @@
+# Interpreters are found under the prefix.
+holdfast init
+script inner '#!/bin/sh' 'echo ran'
+for line in '#!/usr/bin/env sh' '#!/bin/sh' '#! /usr/bin/sh -eu' '#!/bin/bash' "#!$PREFIX/bin/sh" "#!$HOME/inner" '# none'; do
+	script job "$line" 'echo ran'
+	holdfast enqueue q 1
+	test "$(holdfast work q --until-idle -- ./job)" = ran
+done
+holdfast enqueue q 1
+test "$(holdfast work q --until-idle -- /bin/sh -c 'echo "$0" "$@"' a 'b c')" = 'a b c'
+
+# A missing one is named, and costs no attempt.
+holdfast enqueue q 1 --id waiting
+script job '#!/usr/bin/python3'
+fails 2 holdfast work q -- ./job
+has "$PREFIX/bin/python3" out
+script job '#!/usr/bin/env python3'
+fails 2 holdfast work q -- ./job
+has 'python3: not found' out
+test "$(holdfast work q --until-idle -- sh -c 'echo $HOLDFAST_ATTEMPT')" = 1

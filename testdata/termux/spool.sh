@@ -1,0 +1,9 @@
+# The spool example. The receiver drops the first two requests.
+export SPOOL_STORE="$HOLDFAST_STORE" SPOOL_URL="$RECEIVER"
+echo one >"Ann's photo.jpg"
+: >empty
+sh spool add "Ann's photo.jpg" empty
+sh spool run --until-complete --max-delay 1s
+holdfast failed ls >out
+has 'HTTP 400' out
+lacks Ann out

@@ -1,0 +1,149 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// RunUntilIdle is [Run] for a program that a scheduler starts, such as cron or
+// termux-job-scheduler. It reaps, fires the due ticks and handles messages until
+// none is ready. If CollectEvery is set, it then collects once more.
+//
+// It returns the time at which work is due next: the present if some is ready,
+// and zero if none is expected. While other workers hold leases, that time is at
+// most one Lease away, because those workers may be dead.
+//
+// For a time budget, give ctx a deadline. The worker then drains as Run does,
+// and that is not an error.
+//
+// It differs from Run in two more ways, which make sure that it ends. A message
+// that has snoozed is not handled again in the same call. And StoreFailures also
+// limits the failures that Run waits out, such as an unreachable server.
+func RunUntilIdle[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) (next time.Time, err error) {
+	g := NewGroup(q.Store(), o)
+	Add(g, q, h, Options{})
+	return g.RunUntilIdle(ctx)
+}
+
+// RunUntilIdle is [RunUntilIdle] for the queues of the group.
+func (g *Group) RunUntilIdle(ctx context.Context) (next time.Time, err error) {
+	w, err := g.newWorker(ctx)
+	if err != nil {
+		return time.Time{}, err
+	}
+	w.untilIdle = &untilIdle{began: time.Now(), snoozed: map[queue.Ref]bool{}}
+	if err := w.run(ctx); err != nil {
+		return time.Time{}, err
+	}
+	w.collectOnce(ctx)
+	return w.nextWork()
+}
+
+// untilIdle is the additional state of RunUntilIdle.
+type untilIdle struct {
+	began   time.Time
+	reaped  bool // every queue has been reaped once
+	checks  callBackoff
+	snoozed map[queue.Ref]bool
+}
+
+// maxIdleWakeups ends RunUntilIdle if the store keeps reporting work that no
+// claim finds.
+const maxIdleWakeups = 100
+
+// checkIdle stops RunUntilIdle if no work is left. An empty claim does not prove
+// that, because a reap or a follow-up may have added a message since.
+func (w *worker) checkIdle() {
+	u := w.untilIdle
+	if u == nil || w.phase != running || !u.reaped || !w.reapBegan.IsZero() || len(w.jobs) > 0 {
+		return
+	}
+	if slices.ContainsFunc(w.sources, func(s *source) bool { return !s.empty }) || !w.due(u.checks.after) {
+		return
+	}
+	names := w.queueNames()
+	w.begin("wait", func() func() {
+		_, ready, err := w.store.NextDue(w.claimCtx, names...)
+		return func() { w.checkedIdle(ready, err) }
+	})
+}
+
+func (w *worker) checkedIdle(ready bool, err error) {
+	checks := &w.untilIdle.checks
+	switch {
+	case cancelledBy(w.claimCtx, err):
+	case err != nil:
+		w.failed("wait", checks, err)
+	case ready && w.emptyWakeups < maxIdleWakeups:
+		checks.reset()
+		checks.after = w.now.Add(emptyWakeupPause) // meanwhile, WaitDue returns
+	default:
+		w.stopClaiming(0)
+	}
+}
+
+// noteSnooze records a handler's verdict for snoozeAgain.
+func (w *worker) noteSnooze(m *job, v verdict) {
+	if w.untilIdle != nil && v.action == ActionSnooze {
+		w.untilIdle.snoozed[m.d.Receipt.Ref()] = true
+	}
+}
+
+// snoozeAgain returns a message to its queue, without running the handler, if it
+// has snoozed during this RunUntilIdle. Otherwise the first messages of a long
+// backlog would be due again before the last had their turn. The delay grows
+// with the run, so that it soon outlasts a pass over the queue.
+func (w *worker) snoozeAgain(m *job) bool {
+	if w.untilIdle == nil || !w.untilIdle.snoozed[m.d.Receipt.Ref()] {
+		return false
+	}
+	delay := bounded(time.Second + w.now.Sub(w.untilIdle.began))
+	m.settleAs(snooze{delay}.verdict(verdict{}), w.o.hooks)
+	return true
+}
+
+// nextWork returns the result of RunUntilIdle.
+func (w *worker) nextWork() (time.Time, error) {
+	ctx, cancel := context.WithTimeout(w.base, settleTimeout)
+	defer cancel()
+	// The status comes first, so that a message whose lease ends in between is
+	// seen by one of the two reads.
+	status, err := w.store.Status(ctx, queue.StatusOptions{Queues: w.queueNames()})
+	if err != nil {
+		return time.Time{}, fmt.Errorf("find the next work: %w", err)
+	}
+	var waiting []string
+	leased := false
+	for name, q := range status.Queues {
+		leased = leased || q.Processing > 0
+		if q.Unacked() > 0 || q.Periodic > 0 { // otherwise the end of a rate window is no work
+			waiting = append(waiting, name)
+		}
+	}
+	if len(waiting) == 0 {
+		return time.Time{}, nil
+	}
+	next, ready, err := w.store.NextDue(ctx, waiting...)
+	now := time.Now()
+	switch {
+	case err != nil:
+		return time.Time{}, fmt.Errorf("find the next work: %w", err)
+	case ready:
+		return now, nil
+	case leased && (next.IsZero() || next.After(now.Add(w.lease))):
+		return now.Add(w.lease), nil
+	}
+	return next, nil
+}
+
+func (w *worker) queueNames() []string {
+	var names []string
+	for _, s := range w.sources {
+		names = append(names, s.name)
+	}
+	return names
+}
