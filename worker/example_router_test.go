@@ -17,12 +17,14 @@ import (
 func ExampleRouter() {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	jobs := queue.New[json.RawMessage](memory.New(nil), "jobs")
+	store := memory.New(nil)
+	jobs := queue.New[json.RawMessage](store, "jobs")
+	sums, squares := queue.New[struct{}](store, "jobs"), queue.New[int](store, "jobs")
 
-	split := func(_ context.Context, m *queue.Received[[]json.RawMessage]) error {
-		flow := queue.Flow{Queue: "jobs", Message: queue.Message{Kind: "sum", Payload: []byte("{}")}}
+	split := func(_ context.Context, m *queue.Received[[]int]) error {
+		flow := sums.Flow(struct{}{}, queue.EnqueueOptions{Kind: "sum"})
 		for _, n := range m.Value {
-			flow.Children = append(flow.Children, queue.Flow{Queue: "jobs", Message: queue.Message{Kind: "square", Payload: n}})
+			flow.Children = append(flow.Children, squares.Flow(n, queue.EnqueueOptions{Kind: "square"}))
 		}
 		m.OnAck(flow)
 		return nil

@@ -25,9 +25,8 @@ import (
 // RetryAfter, ordinary error, ErrUnknownKind, Snooze, Discard, so a join never
 // hides a failure.
 //
-// A panic or runtime.Goexit is an ordinary error. The error's text, cut at
-// 1 KiB, is stored as the message's last error: keep payloads and
-// secrets out of it.
+// A panic or runtime.Goexit is an ordinary error. The error's text, cut at 1 KiB,
+// is stored as the message's last error: keep payloads and secrets out of it.
 //
 // The handler should return when its context is cancelled. context.Cause is
 // then queue.ErrLost, [ErrCancelled], [ErrTimeout] or [ErrDraining]. The handler
@@ -35,10 +34,10 @@ import (
 //
 // # Follow-ups
 //
-// A handler may attach up to 8,999 queue.EnqueueChange,
-// queue.Flow and queue.CursorChange values with m.OnAck. They are
-// committed only if it returns nil. The ack is applied first, so a follow-up
-// may reuse the message's ID.
+// With m.OnAck, a handler may attach up to 8,999 changes: the results of a typed
+// queue's Change and Flow methods, and queue.CursorChange values. Each message of
+// a flow counts as one. They are committed only if the handler returns nil. The
+// ack is applied first, so a follow-up may reuse the message's ID.
 //
 // If a change is invalid or the store refuses it, nothing is committed and the
 // attempt is a failure. The exception is queue.ErrFull: the worker keeps the

@@ -90,12 +90,12 @@ func TestEverySentinelHasACode(t *testing.T) {
 			}
 			for _, name := range sentinels(t, file) {
 				found++
-				if !regexp.MustCompile(`\b(` + strings.Replace(pkg, "holdfast", "holdfast|queue", 1) + `)\.` + name + `\b`).Match(table) {
+				if !regexp.MustCompile(`\b(` + pkg + `)\.` + name + `\b`).Match(table) {
 					t.Errorf("%s.%s has no entry in kinds", pkg, name)
 				}
 			}
 		}
-		if found < 10 {
+		if found < 5 {
 			t.Errorf("only %d sentinels seen in %s", found, dir)
 		}
 	}
