@@ -9,7 +9,9 @@
 //	mail := queue.New[Mail](store, "mail")
 //	_, err := mail.Enqueue(ctx, Mail{To: "ann"}, queue.EnqueueOptions{})
 //
-// docs/guides/getting-started.md has a complete program.
+// The [Queue] also builds follow-ups, flows and schedules from typed values.
+// docs/guides/getting-started.md and docs/guides/service.md have complete
+// programs.
 //
 // # The life of a message
 //
