@@ -56,7 +56,8 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	}
 	o.dir = dir
 	workloads := slices.DeleteFunc(load.All(), func(w load.Workload) bool { return w.Deep && !*deep })
-	if o.workloads, err = pick(workloads, *only, func(w load.Workload) string { return w.Key }); err != nil {
+	o.workloads, err = pick(workloads, *only, func(w load.Workload) string { return w.Key })
+	if err != nil {
 		return o, err
 	}
 	o.peers, err = pick(peer.All(o.npm), *peers, func(p peer.Peer) string { return p.Key })

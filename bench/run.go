@@ -80,16 +80,19 @@ type bench struct {
 func newBench(o options, log io.Writer) (*bench, error) {
 	b := &bench{options: o, log: log}
 	var err error
-	if b.base, err = os.MkdirTemp(o.dir, "holdfast-bench-"); err != nil {
+	b.base, err = os.MkdirTemp(o.dir, "holdfast-bench-")
+	if err != nil {
 		return nil, err
 	}
 	if dir := measure.Memory(); dir != "" {
-		if b.memory, err = os.MkdirTemp(dir, "holdfast-bench-"); err != nil {
+		b.memory, err = os.MkdirTemp(dir, "holdfast-bench-")
+		if err != nil {
 			b.clean()
 			return nil, err
 		}
 	}
-	if b.device, err = measure.FindDevice(b.base); err != nil {
+	b.device, err = measure.FindDevice(b.base)
+	if err != nil {
 		b.clean()
 		return nil, err
 	}
@@ -116,9 +119,11 @@ func (b *bench) all(ctx context.Context) (page.Report, error) {
 		Server: peer.RedisVersion(), Peers: b.peers, Device: b.device != nil,
 	}
 	for _, w := range b.workloads {
-		run, results := b.measure, &r.Results
+		run := b.measure
+		results := &r.Results
 		if w.V1 {
-			run, results = b.compareV1, &r.V1
+			run = b.compareV1
+			results = &r.V1
 		}
 		result, err := run(ctx, w)
 		if err != nil {
@@ -162,7 +167,8 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (result page.Resul
 		}
 		result.Rows = append(result.Rows, page.Row{Peer: p})
 		row := &result.Rows[len(result.Rows)-1]
-		if row.Skip = w.Skip(p); row.Skip == "" && base == "" {
+		row.Skip = w.Skip(p)
+		if row.Skip == "" && base == "" {
 			row.Skip = "no tmpfs"
 		}
 		if row.Skip != "" {
@@ -172,8 +178,10 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (result page.Resul
 		if err != nil {
 			return result, fmt.Errorf("%s: %w", p.Key, err)
 		}
-		fixtures, rows = append(fixtures, f), append(rows, row)
-		if row.StateSize, err = f.StateSize(); err != nil {
+		fixtures = append(fixtures, f)
+		rows = append(rows, row)
+		row.StateSize, err = f.StateSize()
+		if err != nil {
 			return result, fmt.Errorf("%s: %w", p.Key, err)
 		}
 	}
@@ -247,7 +255,8 @@ func (b *bench) syncs(ctx context.Context) ([]page.Syncs, error) {
 				return nil, err
 			}
 			var err error
-			if s.PerMessage[p.Key], err = load.Syncs(p, b.npm, b.base, n.workers, n.messages); err != nil {
+			s.PerMessage[p.Key], err = load.Syncs(p, b.npm, b.base, n.workers, n.messages)
+			if err != nil {
 				return nil, fmt.Errorf("syncs of %s: %w", p.Key, err)
 			}
 		}

@@ -30,9 +30,11 @@ var v1Variants = []struct {
 // compareV1 measures the v1 variants in interleaved rounds.
 func (b *bench) compareV1(ctx context.Context, w load.Workload) (page.Result, error) {
 	result := page.Result{Workload: w}
-	base, skip := b.base, ""
+	base := b.base
+	skip := ""
 	if w.Tmpfs {
-		if base = b.memory; base == "" {
+		base = b.memory
+		if base == "" {
 			skip = "no tmpfs"
 		}
 	}
@@ -41,7 +43,8 @@ func (b *bench) compareV1(ctx context.Context, w load.Workload) (page.Result, er
 	}
 	// The differences are small, so use more and shorter rounds. Each variant
 	// runs in each position equally often.
-	n, size := len(v1Variants), b.size
+	n := len(v1Variants)
+	size := b.size
 	size.Limit /= 2
 	err := measure.Interleave(n, 1+n*b.reps, func(round, i int) error {
 		row := &result.Rows[i]

@@ -53,10 +53,12 @@ func (s *store) Update(ctx context.Context, changes ...queue.Change) ([]queue.Ap
 
 // send passes the changes to call, with the context of a new span.
 func send[T any](ctx context.Context, t tracer, changes []queue.Change, call func(context.Context, ...queue.Change) (T, error)) (T, error) {
-	count, queueName := 0, ""
+	count := 0
+	queueName := ""
 	var links []trace.Link
 	editMessages(changes, func(name string, m *queue.Message) {
-		if count++; count == 1 {
+		count++
+		if count == 1 {
 			queueName = name
 		} else if name != queueName {
 			queueName = ""

@@ -67,7 +67,9 @@ func (q Queue[T]) EnqueueBatch(ctx context.Context, values []T, o EnqueueOptions
 // p.Queue and the payload of p.Message.
 func (q Queue[T]) SetPeriodic(ctx context.Context, value T, p Periodic) (next time.Time, err error) {
 	m := q.Message(value, EnqueueOptions{})
-	p.Queue, p.Message.Payload, p.Message.Err = q.name, m.Payload, m.Err
+	p.Queue = q.name
+	p.Message.Payload = m.Payload
+	p.Message.Err = m.Err
 	return q.store.SetPeriodic(ctx, p)
 }
 

@@ -29,7 +29,8 @@ func (b backend) Run(ctx context.Context, op *core.Op) error {
 		return v.tx.Update(op.Apply)
 	}}
 	for _, size := range op.Payloads {
-		if c.bytes += int64(size); size > disk.SmallPayload {
+		c.bytes += int64(size)
+		if size > disk.SmallPayload {
 			c.objects++
 		}
 	}

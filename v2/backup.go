@@ -32,10 +32,10 @@ func (s *Store) Backup(ctx context.Context, dir string) error {
 // Backup implements filestore.Store.
 func (s admin) Backup(ctx context.Context, dir string, o filestore.BackupOptions) (filestore.BackupReport, error) {
 	dir, err := filepath.Abs(dir)
-	if err == nil {
-		err = backup.CheckOutside(s.fs, s.dir, dir)
-	}
 	if err != nil {
+		return filestore.BackupReport{}, err
+	}
+	if err := backup.CheckOutside(s.fs, s.dir, dir); err != nil {
 		return filestore.BackupReport{}, err
 	}
 	snap, err := s.confirmedSnapshot(ctx)

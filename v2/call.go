@@ -109,7 +109,8 @@ func failAll(batch []*call, err error) {
 func refuse(batch []*call, err error, match func(*call) bool) (rest []*call) {
 	for _, c := range batch {
 		if match(c) {
-			c.err, c.noSpace = disk.AsFull(err), true
+			c.err = disk.AsFull(err)
+			c.noSpace = true
 		} else {
 			rest = append(rest, c)
 		}
@@ -134,7 +135,8 @@ func failCommit(batch []*call, err error) {
 			}
 			own = u
 		}
-		if c.err = own; !c.writes {
+		c.err = own
+		if !c.writes {
 			c.err = &voidReadError{own}
 		}
 	}

@@ -85,10 +85,12 @@ func (s gcStore) Snapshot(ctx context.Context, f func(gc.Snapshot) error) (err e
 	p := s.own
 	// List first. An object created after the snapshot would look unreferenced.
 	var snapshot gc.Snapshot
-	if snapshot.Names, err = p.Namespace.ReadDir(); err != nil {
+	snapshot.Names, err = p.Namespace.ReadDir()
+	if err != nil {
 		return err
 	}
-	if snapshot.ObjectNames, err = p.Objects.ReadDir(); err != nil {
+	snapshot.ObjectNames, err = p.Objects.ReadDir()
+	if err != nil {
 		return err
 	}
 	var pinned *disk.Snapshot

@@ -103,7 +103,8 @@ func (p *pressure) check(commit disk.Token, c disk.Capacity) (due bool, recheck 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	bytes, inodes := max(c.Bytes.Left(), 0), max(c.Inodes.Left(), 0)
-	p.bytes, p.inodes = max(p.bytes, bytes), max(p.inodes, inodes)
+	p.bytes = max(p.bytes, bytes)
+	p.inodes = max(p.inodes, inodes)
 	switch {
 	case commit == p.collected && !commit.IsZero():
 		return false, 0
@@ -135,6 +136,7 @@ func (p *pressure) noteCollection(commit disk.Token, c disk.Capacity, freed int6
 	p.pause = min(max(2*p.pause, minCollectPause), maxCollectPause)
 	p.notBefore = time.Now().Add(max(p.pause, idlePerCollection*took))
 	p.collected = commit
-	p.bytes, p.inodes = max(c.Bytes.Left(), 0), max(c.Inodes.Left(), 0)
+	p.bytes = max(c.Bytes.Left(), 0)
+	p.inodes = max(c.Inodes.Left(), 0)
 	p.refused = p.refused && commit.IsZero()
 }

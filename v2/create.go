@@ -145,7 +145,8 @@ func (s *Store) build(root fsguard.Dir) error {
 	created := core.CreatedRecord(s.now())
 	st.Tree.Set(created.Key, created.Value, false)
 	for _, t := range []*disk.Token{&st.Store, &st.Commit} {
-		if *t, err = disk.NewToken(s.rand); err != nil {
+		*t, err = disk.NewToken(s.rand)
+		if err != nil {
 			return err
 		}
 	}

@@ -19,7 +19,8 @@ type engine struct {
 }
 
 func (e *engine) Lock(exclusive, wait bool) (_ bool, err error) {
-	if e.lock, err = e.session.Lock(exclusive, wait); e.lock == nil && err == nil {
+	e.lock, err = e.session.Lock(exclusive, wait)
+	if e.lock == nil && err == nil {
 		e.counted.waits.Add(1)
 	}
 	return e.lock != nil, err
@@ -48,7 +49,8 @@ func (e *engine) Serve(batch []*call) {
 // recovers first.
 func (e *engine) load(batch []*call) (v *view, err error) {
 	v = &view{handles: e.lock.Handles, confirmed: true}
-	if v.base, err = e.session.Current(e.lock); err != nil || !e.lock.Stale {
+	v.base, err = e.session.Current(e.lock)
+	if err != nil || !e.lock.Stale {
 		return v, err
 	}
 	owner := e.lock.Found
@@ -56,7 +58,8 @@ func (e *engine) load(batch []*call) (v *view, err error) {
 		e.session.OwnsRecord(e.lock) || slices.ContainsFunc(batch, func(c *call) bool { return c.recovers })
 	switch {
 	case !consent || e.readOnly:
-		v.confirmed, v.owner = false, &owner
+		v.confirmed = false
+		v.owner = &owner
 		return v, nil
 	case e.lock.Mode != fsguard.Exclusive:
 		return nil, errNeedExclusive
@@ -85,10 +88,12 @@ func (e *engine) commit(v *view, batch []*call) {
 		}
 		reader := &disk.PayloadReader{Objects: v.handles.Objects}
 		e.begin(v, commit, now, reader)
-		v.tx.Dead, v.tx.Alive = byHolderName(holders.Dead), byHolderName(holders.Alive)
+		v.tx.Dead = byHolderName(holders.Dead)
+		v.tx.Alive = byHolderName(holders.Alive)
 		v.tx.MaxCauseBytes = space.MaxCauseBytes()
 		space.Kind = e.apply(v, batch)
-		space.Collect, v.collect = v.collect, disk.CollectStep{}
+		space.Collect = v.collect
+		v.collect = disk.CollectStep{}
 		reader.Close()
 
 		changed := v.tx.Changed() || space.Collect.Compacted || v.next.Settings != v.base.Settings
@@ -102,7 +107,8 @@ func (e *engine) commit(v *view, batch []*call) {
 			}
 			return
 		}
-		if batch, err = e.makeSpace(batch, &space, err); err != nil {
+		batch, err = e.makeSpace(batch, &space, err)
+		if err != nil {
 			failCommit(batch, disk.AsFull(err))
 			return
 		}
@@ -121,7 +127,8 @@ func (e *engine) apply(v *view, batch []*call) (kind core.Kind) {
 		case c.kind == core.Enqueue && !c.finishes && checkFloor() != nil:
 			c.err = checkFloor()
 		default:
-			if c.err = disk.IndexError(c.apply(v)); c.err == nil {
+			c.err = disk.IndexError(c.apply(v))
+			if c.err == nil {
 				kind = max(kind, c.kind)
 			}
 		}
@@ -134,7 +141,8 @@ func (e *engine) apply(v *view, batch []*call) (kind core.Kind) {
 // releases the reserve, and last refuses claims and acks with results. If
 // nothing helps, it returns cause.
 func (e *engine) makeSpace(batch []*call, space *disk.SpaceLimit, cause error) (_ []*call, err error) {
-	h, full := e.lock.Handles, disk.IsFull(cause)
+	h := e.lock.Handles
+	full := disk.IsFull(cause)
 	switch {
 	case !disk.IsExhausted(cause):
 		return batch, cause

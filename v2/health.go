@@ -93,7 +93,8 @@ func (c *healthCheck) load(ctx context.Context) (err error) {
 	}
 	if c.handles == nil {
 		// In the handle's own mode, to notice a disk that has become read-only.
-		if c.handles, err = s.session.Reopen(s.readOnly); err != nil {
+		c.handles, err = s.session.Reopen(s.readOnly)
+		if err != nil {
 			return err
 		}
 	}

@@ -142,10 +142,11 @@ func (i *importer) Close(ctx context.Context) error {
 	err := core.Run(ctx, backend{i.s}, &core.Op{Kind: core.Settle, Apply: func(tx *core.Tx) error {
 		return tx.CloseImport(i.token.String())
 	}})
-	if err == nil {
-		i.closed.Store(true)
+	if err != nil {
+		return err
 	}
-	return err
+	i.closed.Store(true)
+	return nil
 }
 
 func (i *importer) Abandon(ctx context.Context) error {

@@ -24,7 +24,8 @@ func (s admin) Inspect(ctx context.Context, o filestore.InspectOptions) (filesto
 	err := s.read(ctx, func(v *view) (err error) {
 		if o.Orphans {
 			snapshot.Release() // from an earlier attempt
-			if snapshot, err = v.snapshot(); errors.Is(err, ErrBusy) || errors.Is(err, errMoved) {
+			snapshot, err = v.snapshot()
+			if errors.Is(err, ErrBusy) || errors.Is(err, errMoved) {
 				err = nil // an unlocked read raced with a writer: the count is unknown
 			} else if err == nil {
 				names, err = v.handles.Objects.ReadDir()
@@ -36,10 +37,17 @@ func (s admin) Inspect(ctx context.Context, o filestore.InspectOptions) (filesto
 			return nil
 		}))
 	})
-	if err == nil && snapshot != nil {
-		if out.Orphans, out.OrphanBytes, err = orphans(snapshot, names); isDamage(err) {
-			out.Orphans, out.OrphanBytes, err = -1, -1, nil
-		}
+	if err != nil {
+		return filestore.Inspection{}, err
+	}
+	if snapshot == nil {
+		return out, nil
+	}
+	out.Orphans, out.OrphanBytes, err = orphans(snapshot, names)
+	if isDamage(err) {
+		out.Orphans = -1
+		out.OrphanBytes = -1
+		return out, nil
 	}
 	if err != nil {
 		return filestore.Inspection{}, err

@@ -25,7 +25,8 @@ func (s *Store) read(ctx context.Context, apply func(*view) error) error {
 	if s.opts.ReadLockTimeout <= 0 || !s.readOnly {
 		return s.submit(ctx, &call{apply: apply})
 	}
-	wait, stalled := s.opts.ReadLockTimeout, s.stalled.Load()
+	wait := s.opts.ReadLockTimeout
+	stalled := s.stalled.Load()
 	if stalled != nil {
 		wait = min(wait, time.Millisecond)
 	}
@@ -127,10 +128,13 @@ func (v *view) checkCurrent() error {
 	}
 	defer file.Close() // read-only
 	same, err := disk.BeginsWith(file, disk.StateHead(v.base))
-	if err == nil && !same {
-		err = errMoved
+	if err != nil {
+		return err
 	}
-	return err
+	if !same {
+		return errMoved
+	}
+	return nil
 }
 
 // snapshot returns a snapshot of v.base, which the caller must release.

@@ -19,7 +19,8 @@ func (c *counters) served(calls int) {
 
 // Stats implements filestore.Store.
 func (s admin) Stats() filestore.Stats {
-	c, d := &s.counted, &s.session.Stats
+	c := &s.counted
+	d := &s.session.Stats
 	return filestore.Stats{
 		Calls: c.calls.Load(), Rounds: c.rounds.Load(), LargestRound: c.largest.Load(),
 		Commits: uint64(d.Commits.Load()), Retries: c.retries.Load(), Uncertain: d.Uncertain.Load(),

@@ -177,11 +177,11 @@ func open(ctx context.Context, dir string, o *Options, readOnly bool) (*Store, e
 
 // attach opens the store's files and reads its ID.
 func (s *Store) attach() error {
-	err := s.session.Open()
-	if err == nil {
-		s.id = s.session.Cached.State.Store
+	if err := s.session.Open(); err != nil {
+		return err
 	}
-	return err
+	s.id = s.session.Cached.State.Store
+	return nil
 }
 
 // incomplete reports whether err may come from a store that is being created.

@@ -40,9 +40,11 @@ func (s admin) Verify(ctx context.Context, o filestore.VerifyOptions) (filestore
 	for range maxReadings {
 		err := s.read(ctx, func(v *view) (err error) {
 			snap.Release() // from an earlier attempt
-			if snap, err = v.snapshot(); err == nil {
-				files, err = verify.List(v.handles)
+			snap, err = v.snapshot()
+			if err != nil {
+				return err
 			}
+			files, err = verify.List(v.handles)
 			return err
 		})
 		switch {

@@ -29,7 +29,8 @@ type average struct {
 
 func (a *average) add(took time.Duration) {
 	if !a.known {
-		a.is, a.known = took, true
+		a.is = took
+		a.known = true
 	}
 	a.is += (took - a.is) / 8
 }

@@ -20,7 +20,13 @@ type cancelWatch struct {
 }
 
 func (w *worker) needsWatch(m *job) bool {
-	return (m.running || m.held) && m.renewable() && !m.cancelling && !m.leased.IsZero() && w.due(m.started.Add(watchAfter))
+	if !m.running && !m.held {
+		return false
+	}
+	if !m.renewable() || m.cancelling || m.leased.IsZero() {
+		return false
+	}
+	return w.due(m.started.Add(watchAfter))
 }
 
 // watchCancels keeps one WaitCancelled call running for the long handlers.
@@ -28,7 +34,8 @@ func (w *worker) watchCancels() {
 	var needed, added bool
 	for _, m := range w.jobs {
 		if w.needsWatch(m) {
-			needed, added = true, added || !m.watched
+			needed = true
+			added = added || !m.watched
 		}
 	}
 	c := &w.cancels
@@ -40,12 +47,14 @@ func (w *worker) watchCancels() {
 	}
 	var receipts []queue.Receipt
 	for _, m := range w.jobs {
-		if m.watched = w.needsWatch(m); m.watched {
+		m.watched = w.needsWatch(m)
+		if m.watched {
 			receipts = append(receipts, m.d.Receipt)
 		}
 	}
 	ctx, stop := context.WithCancel(w.settleCtx)
-	c.stop, c.next = stop, w.now.Add(watchAfter)
+	c.stop = stop
+	c.next = w.now.Add(watchAfter)
 	w.beginWait(func() func() {
 		defer stop()
 		changed, err := w.store.WaitCancelled(ctx, receipts...)

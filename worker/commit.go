@@ -24,11 +24,14 @@ func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, 
 		}
 		original := err
 		if committed, open := w.resolve(u, err); open != nil {
-			outcomes, err = nil, open
+			outcomes = nil
+			err = open
 		} else if committed && len(u.Applied) == len(changes) {
-			outcomes, err = u.Applied, nil
+			outcomes = u.Applied
+			err = nil
 		} else if committed && u.Refused != nil {
-			outcomes, err = nil, u.Refused
+			outcomes = nil
+			err = u.Refused
 		}
 		return func() {
 			w.emit(Event{Kind: eventUncertain, Op: op, Err: original, Count: len(changes)}, "")

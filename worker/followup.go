@@ -54,7 +54,9 @@ func (w *worker) full(m *job, err error) {
 	}
 	v := verdict{action: ActionSnooze, least: longestPause, most: longestPause, cause: rules.CutError(err.Error()), err: err}
 	if w.phase != running {
-		v.action, v.least, v.most = ActionRelease, 0, 0
+		v.action = ActionRelease
+		v.least = 0
+		v.most = 0
 	}
 	m.settleAs(v, w.o.hooks)
 }

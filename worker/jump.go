@@ -21,7 +21,8 @@ func (w *worker) tick() {
 	if !w.wake.IsZero() {
 		late = now.Sub(w.wake)
 	}
-	w.now, w.seen = now, seen
+	w.now = now
+	w.seen = seen
 	switch {
 	case drift >= w.maxDrift() || -drift >= w.maxDrift():
 		w.jump(drift)

@@ -24,7 +24,8 @@ func (w *worker) firePeriodic() {
 }
 
 func (w *worker) fired(next time.Duration, err error) {
-	if w.firing = false; err != nil {
+	w.firing = false
+	if err != nil {
 		if !cancelledBy(w.claimCtx, err) {
 			w.failed("reap", &w.fires, err) // it is a part of Reap
 		}

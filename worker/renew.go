@@ -66,12 +66,15 @@ func (w *worker) extend(selected func(*job) bool) bool {
 	var changes []queue.Change
 	for _, m := range w.jobs {
 		if selected(m) {
-			c, progress := queue.ExtendChange{Receipt: m.d.Receipt, Lease: m.source.o.Lease}, m.progress.Swap(nil)
+			c := queue.ExtendChange{Receipt: m.d.Receipt, Lease: m.source.o.Lease}
+			progress := m.progress.Swap(nil)
 			// Progress must not be what keeps a renewal failing on a full disk.
 			if progress != nil && w.renewing.failures == 0 {
 				c.Progress = *progress
 			}
-			kept, sent, changes = append(kept, m), append(sent, progress), append(changes, c)
+			kept = append(kept, m)
+			sent = append(sent, progress)
+			changes = append(changes, c)
 		}
 	}
 	w.justRenewed = true

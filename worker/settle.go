@@ -25,7 +25,10 @@ func (w *worker) ready() []*job {
 func (w *worker) settled(m *job, r queue.Returned) {
 	v := m.verdict
 	e := eventFor(EventAcked, m)
-	e.Action, e.Elapsed, e.Err, e.Delay = v.action, m.elapsed, v.err, m.delay
+	e.Action = v.action
+	e.Elapsed = m.elapsed
+	e.Err = v.err
+	e.Delay = m.delay
 	switch v.action {
 	case ActionDiscard:
 		e.Kind = EventDiscarded
@@ -38,12 +41,16 @@ func (w *worker) settled(m *job, r queue.Returned) {
 	case ActionRetry, ActionFail:
 		e.Kind = EventRetried
 		e.Failures++
-		if e.FailedName = r.FailedName; e.FailedName != "" || m.uncertain && v.action == ActionFail {
-			e.Kind, e.Delay = EventFailed, 0
+		e.FailedName = r.FailedName
+		if e.FailedName != "" || m.uncertain && v.action == ActionFail {
+			e.Kind = EventFailed
+			e.Delay = 0
 		}
 	}
 	if r.Cancelled || m.cancelling && !v.acks() { // r is empty after an uncertain commit
-		e.Kind, e.Failures, e.Delay = EventCancelled, m.d.Failures, 0
+		e.Kind = EventCancelled
+		e.Failures = m.d.Failures
+		e.Delay = 0
 	}
 	w.emit(e, v.line())
 	w.forget(m)
@@ -84,7 +91,10 @@ func (w *worker) retrySettling(m *job, err error) {
 	m.tries++
 	m.err = err
 	e := eventFor(EventStoreFailed, m)
-	e.Op, e.Action, e.Err, e.Delay = "settle", m.verdict.action, err, p.fail(w.now, w.o.hooks)
+	e.Op = "settle"
+	e.Action = m.verdict.action
+	e.Err = err
+	e.Delay = p.fail(w.now, w.o.hooks)
 	m.after = p.after
 	w.emit(e, "")
 }

@@ -60,20 +60,24 @@ type Result struct {
 func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result {
 	d := withDefaults(o.Delivery)
 	q := queue.New[T](nil, d.Receipt.Queue)
-	checked, err := o.Options.checked()
-	if err == nil && h == nil {
-		err = fmt.Errorf("the handler is nil: %w", queue.ErrInvalid)
-	}
-	if err == nil {
-		m := q.Message(value, queue.EnqueueOptions{})
-		d.Payload, err = m.Payload, m.Err
-	}
-	var run rawHandler
-	if err == nil {
-		run, err = wrap(typed(q, h), checked.Middleware)
-	}
-	if err != nil {
+	fail := func(err error) Result {
 		return Result{Action: ActionFail, Cause: rules.CutError(err.Error()), Err: err}
+	}
+	checked, err := o.Options.checked()
+	if err != nil {
+		return fail(err)
+	}
+	if h == nil {
+		return fail(fmt.Errorf("the handler is nil: %w", queue.ErrInvalid))
+	}
+	m := q.Message(value, queue.EnqueueOptions{})
+	if m.Err != nil {
+		return fail(m.Err)
+	}
+	d.Payload = m.Payload
+	run, err := wrap(typed(q, h), checked.Middleware)
+	if err != nil {
+		return fail(err)
 	}
 	ctx, cancel := attemptContext(ctx, checked.Timeout)
 	defer cancel(nil)
@@ -88,7 +92,8 @@ func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result
 	attempt(ctx, run, d, checked.Retry, func(v verdict) { verdicts <- v })
 	v := <-verdicts
 	if v.action == ActionFail { // the final retry has an unused delay
-		v.least, v.most = 0, 0
+		v.least = 0
+		v.most = 0
 	}
 	return Result{
 		Action: v.action, DelayMin: v.least, DelayMax: v.most, Value: v.result, Progress: *progress.Load(),

@@ -44,7 +44,8 @@ type verdict struct {
 // verdictFor converts a handler's result to a verdict. It calls methods of err,
 // which may panic.
 func verdictFor(ctx context.Context, err error, d *queue.Delivery, p RetryPolicy) verdict {
-	followUps, failures := attach.Of(d).TakeFollowUps(), d.Failures
+	followUps := attach.Of(d).TakeFollowUps()
+	failures := d.Failures
 	result, invalid := attach.Of(d).Result()
 	if invalid != nil && (err == nil || errors.Is(err, invalid)) {
 		err = Fail(cmp.Or(err, invalid)) // a retry would repeat the work for the same result
@@ -80,12 +81,14 @@ func ActionFor(ctx context.Context, err error) Action {
 func (v verdict) directed(ctx context.Context) verdict {
 	// This includes Discard, whose ack would record the message as completed.
 	if errors.Is(context.Cause(ctx), ErrCancelled) {
-		v.action, v.most = ActionCancel, 0
+		v.action = ActionCancel
+		v.most = 0
 		return v
 	}
 	// Shutdown is not the message's fault, even if wrapped in Fail or RetryAfter.
 	if endedByDrain(ctx, v.err) {
-		v.action, v.most = ActionRelease, 0
+		v.action = ActionRelease
+		v.most = 0
 		return v
 	}
 	if a := directiveIn(v.err); a != nil {

@@ -65,11 +65,13 @@ func (w *worker) awake(err error) {
 		w.waiting.reset()
 		for _, s := range w.sources {
 			if slices.Contains(ended.names, s.name) {
-				s.empty, s.fireAt = false, w.now.Add(fireAfter)
+				s.empty = false
+				s.fireAt = w.now.Add(fireAfter)
 				w.yield(s)
 			}
 		}
-		if w.emptyWakeups++; w.emptyWakeups > maxEmptyWakeups {
+		w.emptyWakeups++
+		if w.emptyWakeups > maxEmptyWakeups {
 			w.waiting.after = w.now.Add(emptyWakeupPause)
 		}
 	case ended.ended || cancelledBy(w.claimCtx, err):

@@ -28,7 +28,9 @@ func (w *worker) work() bool {
 		failing = nil
 	}
 	if len(failing) > 0 && free > 0 && (w.passed || len(ready) == 0 && len(open) == 0) {
-		ready, open, w.passed = nil, failing[:1], false
+		ready = nil
+		open = failing[:1]
+		w.passed = false
 	} else {
 		w.passed = len(failing) > 0
 	}
@@ -41,7 +43,8 @@ func (w *worker) work() bool {
 	}
 	b := w.batch(ready, shares)
 	// The drain cancels claims but not settlements.
-	op, ctx := "settle", w.settleCtx
+	op := "settle"
+	ctx := w.settleCtx
 	if len(shares) > 0 {
 		ctx = w.claimCtx
 		if len(ready) == 0 {
@@ -143,7 +146,8 @@ func settles(ready []*job, s *source) (n int) {
 func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	found := len(c.Deliveries) + len(c.Damaged)
 	s.source.claims.reset()
-	s.source.empty, s.source.fireAt = found < s.n, w.now.Add(fireAfter)
+	s.source.empty = found < s.n
+	s.source.fireAt = w.now.Add(fireAfter)
 	if found > 0 {
 		w.emptyWakeups = 0
 	}

@@ -88,14 +88,16 @@ func (c config) url(name string) string {
 // run takes all shapes through one phase before it starts the next. Deleting
 // files slows some filesystems for minutes, so that comes last.
 func (c config) run(ctx context.Context, shapes []shape) (trials []*trial, err error) {
-	if c.dir, err = os.MkdirTemp(c.dir, "backlog-"); err != nil {
+	c.dir, err = os.MkdirTemp(c.dir, "backlog-")
+	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(c.dir)
 	switch c.engine {
 	case "file", "sqlite":
 	case "redis":
-		if c.server, err = redistest.Launch(c.dir, redistest.Options{}); err != nil {
+		c.server, err = redistest.Launch(c.dir, redistest.Options{})
+		if err != nil {
 			return nil, err
 		}
 		defer c.server.Kill()
@@ -139,7 +141,8 @@ type trial struct {
 }
 
 func (t *trial) row() string {
-	n, empty := t.full.messages, t.empty.mean()
+	n := t.full.messages
+	empty := t.empty.mean()
 	row := fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f | %.2fx | %.1f | %.0f | %.1fx | %.0f | %.0f | %.0f | %.0f |", t.name, n,
 		t.full.written/n/1024, t.full.device/n/1024, t.garbage/n/1024, t.full.mean()/empty, empty*1000,
 		t.full.longest*1000, t.openSeconds/empty, t.residentKiB/1024, t.collected/(1<<20), t.limit/(1<<20), t.collectHold*1000)
@@ -182,8 +185,10 @@ func (t *trial) measure(ctx context.Context, full queue.Store) error {
 			t.cycle(ctx, full, device, t.depth+done, roundMessages, &t.full),
 			t.cycle(ctx, empty, nil, 0, emptyRoundMessages, &t.empty),
 		)
-		if steady += roundMessages; isFile && filestore.Of(files).Stats().IndexObjects != objects {
-			steady, objects = 0, filestore.Of(files).Stats().IndexObjects
+		steady += roundMessages
+		if isFile && filestore.Of(files).Stats().IndexObjects != objects {
+			steady = 0
+			objects = filestore.Of(files).Stats().IndexObjects
 		}
 	}
 	if err == nil && isFile {
@@ -202,7 +207,8 @@ func (t *trial) measureOpen(ctx context.Context, s queue.Store) error {
 		return err
 	}
 	child := exec.CommandContext(ctx, "/proc/self/exe")
-	child.Env, child.Stderr = append(os.Environ(), childEnv+"="+t.url(t.name)), os.Stderr
+	child.Env = append(os.Environ(), childEnv+"="+t.url(t.name))
+	child.Stderr = os.Stderr
 	out, err := child.Output()
 	if err == nil {
 		_, err = fmt.Sscan(string(out), &t.openSeconds, &t.residentKiB)
@@ -228,7 +234,8 @@ func (t *trial) measureCollect(ctx context.Context, s queue.Store) error {
 	for _, q := range status.Queues {
 		live += recordBytes + int(q.Unacked()+q.Failed)*(recordBytes+len(payload))
 	}
-	t.limit, t.collectHold = float64(2*live+int(report.ReserveBytes)+4<<20), report.LongestHold.Seconds()
+	t.limit = float64(2*live + int(report.ReserveBytes) + 4<<20)
+	t.collectHold = report.LongestHold.Seconds()
 	t.collected, err = diskUse(t.url(t.name))
 	return err
 }
@@ -249,7 +256,8 @@ func (sh shape) cycle(ctx context.Context, s queue.Store, device *measure.Device
 		if start := time.Now(); err == nil {
 			call()
 			took := time.Since(start).Seconds()
-			c.seconds, c.longest = c.seconds+took, max(c.longest, took)
+			c.seconds += took
+			c.longest = max(c.longest, took)
 		}
 	}
 	count(-1)

@@ -78,8 +78,10 @@ func (sh shape) fill(ctx context.Context, s queue.Store, depth, batch int) error
 			if sh.backlog != nil {
 				sh.backlog(i, &c)
 			}
-			if enqueues = append(enqueues, c); c.Queue != last && (sh.leased || sh.settle != nil) {
-				claims, last = append(claims, claim(c.Queue, batch)), c.Queue
+			enqueues = append(enqueues, c)
+			if c.Queue != last && (sh.leased || sh.settle != nil) {
+				claims = append(claims, claim(c.Queue, batch))
+				last = c.Queue
 			}
 		}
 		if _, err := s.Update(ctx, enqueues...); err != nil {

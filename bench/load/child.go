@@ -110,7 +110,8 @@ func startProcess(o childConfig, wrapper ...string) (*process, error) {
 	cmd.Env = append(os.Environ(), childEnv+"="+string(text))
 	cmd.Stderr = os.Stderr
 	p := &process{cmd: cmd}
-	if p.in, err = cmd.StdinPipe(); err != nil {
+	p.in, err = cmd.StdinPipe()
+	if err != nil {
 		return nil, err
 	}
 	stdout, err := cmd.StdoutPipe()
@@ -168,7 +169,8 @@ func (f *Fixture) processes(size Size) (sample measure.Sample, err error) {
 	}
 	results := make([]childResult, len(list))
 	for i, p := range list {
-		if results[i], err = p.readResult(); err != nil {
+		results[i], err = p.readResult()
+		if err != nil {
 			return sample, err
 		}
 		sample.Messages += int(results[i].Sent.End - results[i].Sent.First)

@@ -48,7 +48,8 @@ func NewFixture(ctx context.Context, w Workload, p peer.Peer, npm, base string) 
 			return nil, err
 		}
 	}
-	if f.q, err = p.Open(ctx, dir); err != nil {
+	f.q, err = p.Open(ctx, dir)
+	if err != nil {
 		return nil, err
 	}
 	if err := f.fill(ctx); err != nil {
@@ -177,7 +178,8 @@ func (f *Fixture) reopen(ctx context.Context) (sample measure.Sample, err error)
 	if err != nil {
 		return sample, err
 	}
-	if sample, err = m.Stop(1); err != nil {
+	sample, err = m.Stop(1)
+	if err != nil {
 		return sample, err
 	}
 	if err := recordClaims(f.ledger, claims, 1); err != nil {
@@ -219,7 +221,8 @@ func (f *Fixture) ServerMemory(ctx context.Context, n int) (float64, error) {
 // Check returns an error if the peer has lost or duplicated a message.
 func (f *Fixture) Check(ctx context.Context) (err error) {
 	if f.q == nil {
-		if f.q, err = f.p.Open(ctx, f.dir); err != nil {
+		f.q, err = f.p.Open(ctx, f.dir)
+		if err != nil {
 			return err
 		}
 	}

@@ -53,7 +53,8 @@ func (s *source) take(n int) [][]byte {
 // run runs one trial and returns the number of messages processed.
 func run(ctx context.Context, w Workload, p peer.Peer, q peer.Claimer, l *Ledger, size Size) (int, error) {
 	s := newSource(l, size)
-	workers, batch := w.workers(), w.batch()
+	workers := w.workers()
+	batch := w.batch()
 	if p.Floor {
 		// Model perfect batching: all workers share one write.
 		workers, batch = 1, workers*batch

@@ -40,16 +40,19 @@ type Meter struct {
 // Start begins a trial.
 func (m *Meter) Start() error {
 	var err error
-	if m.cpu, err = cpuTime(m.Pids); err != nil {
+	m.cpu, err = cpuTime(m.Pids)
+	if err != nil {
 		return err
 	}
 	if m.Device != nil {
-		if m.before, err = m.Device.Traffic(); err != nil {
+		m.before, err = m.Device.Traffic()
+		if err != nil {
 			return err
 		}
 	}
 	if m.ServerCPU != nil {
-		if m.server, err = m.ServerCPU(); err != nil {
+		m.server, err = m.ServerCPU()
+		if err != nil {
 			return err
 		}
 	}
@@ -66,7 +69,8 @@ func (m *Meter) Stop(messages int) (Sample, error) {
 	}
 	s.CPU = cpu - m.cpu
 	if m.ServerCPU != nil {
-		if cpu, err = m.ServerCPU(); err != nil {
+		cpu, err = m.ServerCPU()
+		if err != nil {
 			return s, err
 		}
 		s.ServerCPU = cpu - m.server
@@ -80,6 +84,7 @@ func (m *Meter) Stop(messages int) (Sample, error) {
 	}
 	t := after.sub(m.before).sub(m.Idle.scale(s.Elapsed.Seconds()))
 	// The idle estimate may exceed the actual traffic.
-	s.Written, s.Flushes = max(t.Bytes, 0), max(t.Flushes, 0)
+	s.Written = max(t.Bytes, 0)
+	s.Flushes = max(t.Flushes, 0)
 	return s, nil
 }

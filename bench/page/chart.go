@@ -74,9 +74,15 @@ func writeChart(w io.Writer, r Report) {
 // writeBar draws a win to the right of the axis and a loss to the left.
 func writeBar(w io.Writer, axis float64, y int, ratio float64) {
 	length := math.Abs(math.Log2(ratio)) * perDoubling
-	class, left, anchor, labelX := "faster", axis, "start", axis+length+5
+	class := "faster"
+	left := axis
+	anchor := "start"
+	labelX := axis + length + 5
 	if ratio < 1 {
-		class, left, anchor, labelX = "slower", axis-length, "end", axis-length-5
+		class = "slower"
+		left = axis - length
+		anchor = "end"
+		labelX = axis - length - 5
 	}
 	fmt.Fprintf(w, `<rect class="%s" x="%.0f" width="%.0f" y="%d" height="16"/>`, class, left, length, y-13)
 	fmt.Fprintf(w, `<text x="%.0f" y="%d" text-anchor="%s">%s×</text>`+"\n", labelX, y, anchor, figure(ratio))

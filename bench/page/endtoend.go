@@ -19,7 +19,8 @@ func (r Report) endToEnd(w io.Writer) {
 			if !result.Workload.EndToEnd || row.Skip != "" {
 				continue
 			}
-			concurrency, flushes := fmt.Sprint(max(result.Workload.Workers, 1)), none
+			concurrency := fmt.Sprint(max(result.Workload.Workers, 1))
+			flushes := none
 			if r.Device {
 				flushes = figure(row.median(flushesPerMessage))
 			}

@@ -29,7 +29,9 @@ func Bolt() Peer {
 // zero keeps bbolt's default size and 10 ms delay.
 func BoltBatch(key, how string, size, minWorkers int) Peer {
 	p := Bolt()
-	p.Key, p.Name, p.MinWorkers = key, "bbolt, `db.Batch` "+how, max(minWorkers, 2)
+	p.Key = key
+	p.Name = "bbolt, `db.Batch` " + how
+	p.MinWorkers = max(minWorkers, 2)
 	p.Config = "The same queue using `db.Batch` with its defaults: up to 1,000 calls per batch and a 10 ms delay."
 	if size > 0 {
 		p.Config = fmt.Sprintf("Up to %d calls per batch and a %v delay.", size, boltDelay)
@@ -37,7 +39,8 @@ func BoltBatch(key, how string, size, minWorkers int) Peer {
 	p.Open = func(_ context.Context, dir string) (Queue, error) {
 		return openBolt(dir, func(db *bolt.DB) boltRun {
 			if size > 0 {
-				db.MaxBatchSize, db.MaxBatchDelay = size, boltDelay
+				db.MaxBatchSize = size
+				db.MaxBatchDelay = boltDelay
 			}
 			return db.Batch
 		})

@@ -55,7 +55,8 @@ func (n *npm) open(_ context.Context, dir string) (Queue, error) {
 	p := n.idle.Swap(nil)
 	if p == nil {
 		var err error
-		if p, err = startNode(n.pkg, ".", npmScript); err != nil {
+		p, err = startNode(n.pkg, ".", npmScript)
+		if err != nil {
 			return nil, err
 		}
 	}

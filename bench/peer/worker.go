@@ -48,7 +48,8 @@ func newInbox(t Trial) *inbox { return &inbox{trial: t, full: make(chan struct{}
 func (in *inbox) add(p []byte) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.payloads = append(in.payloads, p); len(in.payloads) == len(in.trial.Payloads) {
+	in.payloads = append(in.payloads, p)
+	if len(in.payloads) == len(in.trial.Payloads) {
 		close(in.full)
 	}
 }

@@ -65,7 +65,8 @@ func (c *conn) withStatement(query string, f func(*sql.Stmt) error) error {
 	s := c.statements[query]
 	if s == nil {
 		var err error
-		if s, err = c.prepare(query); err != nil {
+		s, err = c.prepare(query)
+		if err != nil {
 			c.failed = fromDriver(err)
 			return c.failed
 		}

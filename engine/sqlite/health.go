@@ -128,7 +128,9 @@ func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queu
 			return err
 		}
 		disk, err := db.writer.space.dir.Space() // Close waits for this read
-		size, diskFree, diskUsed = info.Size(), int64(min(disk.Free, math.MaxInt64/4)), int64(min(disk.Used, math.MaxInt64/4))
+		size = info.Size()
+		diskFree = int64(min(disk.Free, math.MaxInt64/4))
+		diskUsed = int64(min(disk.Used, math.MaxInt64/4))
 		return cmp.Or(err, c.run("PRAGMA page_count", &pages), c.run("PRAGMA freelist_count", &freePages))
 	})
 	if err != nil {

@@ -138,7 +138,8 @@ func (db *database) locate(c *conn) error {
 	case file.Size() > 0 && file.Size() < minPageBytes: // SQLite would overwrite a file of one byte
 		return fmt.Errorf("%s is not a database: %w", path, queue.ErrVersion)
 	}
-	db.path, db.file = filepath.Clean(path), file
+	db.path = filepath.Clean(path)
+	db.file = file
 	db.log.path = db.path + "-wal"
 	return nil
 }

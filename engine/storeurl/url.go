@@ -121,14 +121,16 @@ func Redact(text string) string {
 	if !strings.Contains(text, ":") {
 		return text
 	}
-	head, tail := anyScheme.FindString(text), ""
+	head := anyScheme.FindString(text)
+	tail := ""
 	rest := text[len(head):]
 	at := strings.LastIndexByte(rest, '@')
 	if m := secretParameter.FindStringIndex(rest); m != nil {
 		if at > m[0] { // either one may be part of a password
 			return head + hidden
 		}
-		rest, tail = rest[:m[1]], hidden
+		rest = rest[:m[1]]
+		tail = hidden
 	}
 	switch {
 	case at >= 0:

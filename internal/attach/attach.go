@@ -78,7 +78,8 @@ func (s *State[C, O]) TakeFollowUps() []C {
 func (s *State[C, O]) SetResult(result []byte, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.result, s.resultErr = result, err
+	s.result = result
+	s.resultErr = err
 }
 
 // Result returns the arguments of the last SetResult.

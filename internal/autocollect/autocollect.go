@@ -65,7 +65,8 @@ func (l *loop) collect(ctx context.Context) {
 	l.freed += freed
 	if l.freed > 0 && time.Since(l.lastFreed) >= min(reportEvery, l.shortestInterval()) {
 		l.Report(l.freed, nil)
-		l.freed, l.lastFreed = 0, time.Now()
+		l.freed = 0
+		l.lastFreed = time.Now()
 	}
 	l.reportError(ctx, err)
 }
@@ -99,6 +100,7 @@ func (l *loop) reportError(ctx context.Context, err error) {
 	}
 	if time.Since(l.lastFailed) >= quiet {
 		l.Report(0, err)
-		l.failure, l.lastFailed = err.Error(), time.Now()
+		l.failure = err.Error()
+		l.lastFailed = time.Now()
 	}
 }

@@ -13,7 +13,8 @@ type Reading struct {
 func Read() Reading {
 	r := Reading{Wall: time.Now()}
 	if boot, ok := Now(); ok && ID() != "" {
-		r.BootID, r.Boot = ID(), boot
+		r.BootID = ID()
+		r.Boot = boot
 	}
 	return r
 }

@@ -11,7 +11,8 @@ import (
 
 // change returns a random change for Update, and the equivalent direct call.
 func (p *program) change() (_ queue.Change, method string, args []any) {
-	name, r := p.queue(), recent(p, p.receipts)
+	name := p.queue()
+	r := recent(p, p.receipts)
 	switch kind := p.IntN(36); {
 	case kind >= 33 && p.extended:
 		f := p.flow(0)
@@ -35,7 +36,8 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		o := queue.LoadOptions{Lease: p.lease(), Label: p.text(), WithoutHolder: p.flip()}
 		c := queue.LoadChange{Queue: name, ID: p.id(), Options: o}
 		if ref := recent(p, p.enqueued); p.flip() {
-			c.Queue, c.ID = ref.Queue, ref.ID
+			c.Queue = ref.Queue
+			c.ID = ref.ID
 		}
 		return c, "Load", []any{c.Queue, c.ID, o}
 	case kind < 16:
@@ -85,7 +87,8 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 
 func (p *program) message() queue.Message {
 	m := p.template()
-	if m.IfExists = queue.IfExists(p.IntN(3)); p.extended && p.IntN(3) == 0 {
+	m.IfExists = queue.IfExists(p.IntN(3))
+	if p.extended && p.IntN(3) == 0 {
 		m.Unique = pick(p, "42:17", "a", "é \n")
 		m.UniqueFor = pick(p, 0, 1, time.Minute, time.Minute, 2*time.Minute, queue.UniqueWhileLive)
 	}
@@ -106,7 +109,9 @@ func (p *program) message() queue.Message {
 func (p *program) template() queue.Message {
 	m := queue.Message{ID: p.id(), Payload: p.payload(), Key: p.key()}
 	if p.extended && p.flip() {
-		m.Priority, m.Retention, m.Kind = p.priority(), p.retention(), p.text()
+		m.Priority = p.priority()
+		m.Retention = p.retention()
+		m.Kind = p.text()
 		m.Headers = pick(p, nil, map[string]string{}, map[string]string{"1": ""}, map[string]string{"é": "\"\n/", "b": "007"})
 	}
 	return m
@@ -115,14 +120,16 @@ func (p *program) template() queue.Message {
 // flow mostly chooses rare IDs, because one that is live refuses the whole tree.
 func (p *program) flow(depth int) queue.Flow {
 	f := queue.Flow{Queue: p.queue(), Message: pick(p, p.template, p.template, p.message)(), Optional: depth > 0 && p.IntN(3) == 0}
-	if f.Message.IfExists = queue.Refuse; depth == 0 && p.flip() {
+	f.Message.IfExists = queue.Refuse
+	if depth == 0 && p.flip() {
 		f.Message.IfExists = queue.Keep
 	}
 	if p.IntN(5) > 0 {
 		f.Message.ID = fmt.Sprint("f", p.IntN(60))
 	}
 	if root := recent(p, p.parents); depth == 0 && root.ID != "" && p.IntN(5) == 0 { // it may have failed
-		f.Queue, f.Message.ID = root.Queue, root.ID
+		f.Queue = root.Queue
+		f.Message.ID = root.ID
 	}
 	if depth == 0 || depth < 3 && p.IntN(3) == 0 {
 		for range 1 + p.IntN(2) {
@@ -135,15 +142,20 @@ func (p *program) flow(depth int) queue.Flow {
 func (p *program) periodic() queue.Periodic {
 	s := pick(p, queue.Periodic{Every: time.Minute}, queue.Periodic{Every: 25 * time.Second},
 		queue.Periodic{Cron: "*/2 * * * *", Zone: "Asia/Kathmandu"})
-	s.Queue, s.Name, s.SkipMissed, s.Message = p.queue(), p.periodicName(), p.flip(), p.template()
-	s.Message.ID, s.KeepAll = pick(p, "", s.Message.ID), p.IntN(3) == 0
+	s.Queue = p.queue()
+	s.Name = p.periodicName()
+	s.SkipMissed = p.flip()
+	s.Message = p.template()
+	s.Message.ID = pick(p, "", s.Message.ID)
+	s.KeepAll = p.IntN(3) == 0
 	return s
 }
 
 func (p *program) settings() queue.Settings {
 	s := queue.Settings{Retention: p.retention(), Concurrency: pick(p, 0, 0, 1, 3, 8)}
 	if p.IntN(3) == 0 {
-		s.Rate, s.Per = 1+p.IntN(5), pick(p, 1, time.Minute, 2*time.Minute)
+		s.Rate = 1 + p.IntN(5)
+		s.Per = pick(p, 1, time.Minute, 2*time.Minute)
 	}
 	return s
 }

@@ -61,7 +61,8 @@ func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open,
 	case testrun.Exhaustive():
 		runs *= 50
 	case testing.Short() || testrun.RaceDetector():
-		runs, first = runs/2, cmp.Or(*seedFlag, first&^1)
+		runs = runs / 2
+		first = cmp.Or(*seedFlag, first&^1)
 	}
 	for i := uint64(0); i < cmp.Or(*runsFlag, runs) && !t.Failed(); i++ {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -80,7 +81,8 @@ type linearizability struct {
 
 func (l linearizability) check(t *testing.T, open Open, seed uint64) error {
 	mode := l.mode
-	clock, mix := history.NewClock(), history.Standard.With(time.Minute).Theme(seed)
+	clock := history.NewClock()
+	mix := history.Standard.With(time.Minute).Theme(seed)
 	mix.Holder = "self"
 	if mix.Features&history.Schedules != 0 {
 		mode = BetweenCalls
@@ -110,13 +112,15 @@ func (l linearizability) check(t *testing.T, open Open, seed uint64) error {
 }
 
 func differential(t *testing.T, open Open, seed uint64) error {
-	want, got := newProgram(t.Context(), seed), newProgram(t.Context(), seed)
+	want := newProgram(t.Context(), seed)
+	got := newProgram(t.Context(), seed)
 	want.store, got.reference = memory.New(&memory.Options{Now: want.clock.Now}), want
 	a, b := open(t, got.clock, seed)
 	var calls []string
 	for step := range steps {
 		got.store = []queue.Store{a, b}[step/3%2]
-		w, g := want.step(step), got.step(step)
+		w := want.step(step)
+		g := got.step(step)
 		for i := range w {
 			if g[i] != w[i] {
 				return fmt.Errorf("after\n%s\nstep %d differs: %.300s\n%s",

@@ -29,7 +29,8 @@ const (
 func ExtremeArguments(t *testing.T, open Open) { forSeeds(t, 2, open, extremeArguments) }
 
 func extremeArguments(t *testing.T, open Open, seed uint64) error {
-	want, got := newProgram(t.Context(), seed), newProgram(t.Context(), seed)
+	want := newProgram(t.Context(), seed)
+	got := newProgram(t.Context(), seed)
 	want.store = memory.New(&memory.Options{Now: want.clock.Now})
 	got.store, _ = open(t, got.clock, seed)
 	got.reference = want
@@ -47,7 +48,8 @@ func extremeArguments(t *testing.T, open Open, seed uint64) error {
 
 // populate adds messages in every state, and leaves no tick due.
 func (p *program) populate(n int) {
-	p.large, p.extended = false, n >= extremeCalls/5
+	p.large = false
+	p.extended = n >= extremeCalls/5
 	p.advance(time.Minute)
 	for range 10 {
 		_, method, args := p.change()
@@ -101,7 +103,8 @@ func (p *program) extremeCall(m reflect.Method) extremeCall {
 	case "DeletePeriodic":
 		texts[1] = p.periodicName()
 	}
-	c, zero := extremeCall{method: m.Name}, p.IntN(20) == 0
+	c := extremeCall{method: m.Name}
+	zero := p.IntN(20) == 0
 	for i := 1; i < m.Type.NumIn(); i++ {
 		arg := p.valid(m.Type.In(i), texts[min(i-1, 1)])
 		if zero {

@@ -56,7 +56,9 @@ func newProgram(ctx context.Context, seed uint64) *program {
 // the call to check.
 func Play(ctx context.Context, s queue.Store, clock *history.Clock, seed uint64, check func(call string)) {
 	p := newProgram(ctx, seed)
-	p.store, p.clock, p.steady = s, clock, true
+	p.store = s
+	p.clock = clock
+	p.steady = true
 	for n := range steps {
 		check(p.step(n)[0])
 	}
@@ -64,7 +66,8 @@ func Play(ctx context.Context, s queue.Store, clock *history.Clock, seed uint64,
 
 // step makes a random call and some reads, and returns a line for each.
 func (p *program) step(n int) []string {
-	p.lines, p.extended = nil, n >= 160
+	p.lines = nil
+	p.extended = n >= 160
 	switch kind := p.IntN(20); {
 	case p.large && n == 700:
 		p.wideFlow()
@@ -128,7 +131,8 @@ func (p *program) jump() {
 // backlog makes more messages due at once than a call promotes (256), and adds
 // more than one step of a removal deletes (500).
 func (p *program) backlog() {
-	batch, keys := make([]queue.Message, 700), pick(p, 1, 5, 400)
+	batch := make([]queue.Message, 700)
+	keys := pick(p, 1, 5, 400)
 	for i := range batch {
 		batch[i] = queue.Message{
 			ID: fmt.Sprint("m", i), Payload: p.payload(), IfExists: queue.Replace,
@@ -252,7 +256,8 @@ func (p *program) listFailed(f queue.FailedFilter, o queue.ListOptions) {
 	for more := true; more; more = o.After != "" {
 		page, err := p.store.ListFailed(p.ctx, f, o)
 		for _, e := range page.Entries {
-			names, entries = append(names, e.FailedName), append(entries, p.format(e))
+			names = append(names, e.FailedName)
+			entries = append(entries, p.format(e))
 		}
 		line += fmt.Sprintf(" page of %d %s", len(page.Entries), p.formatError(err))
 		o.After = page.Next

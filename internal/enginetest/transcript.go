@@ -51,7 +51,8 @@ func (t *transcript) record(ctx context.Context, s queue.Store, method string, a
 		in = append(in, reflect.ValueOf(arg))
 	}
 	out := reflect.ValueOf(&s).Elem().MethodByName(method).Call(in)
-	if err, _ = out[len(out)-1].Interface().(error); len(out) == 2 {
+	err, _ = out[len(out)-1].Interface().(error)
+	if len(out) == 2 {
 		result = out[0].Interface()
 	}
 	if health, ok := result.(queue.Health); ok {

@@ -108,7 +108,8 @@ func (d *decoder) array(name string, v reflect.Value) error {
 	}
 	v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // an empty array differs from a missing one
 	for i := 0; d.PeekKind() != ']' && d.PeekKind() != 0; i++ {
-		if d.elements++; d.elements > rules.MaxUpdate {
+		d.elements++
+		if d.elements > rules.MaxUpdate {
 			return errorf("%s has more than %d elements", name, rules.MaxUpdate)
 		}
 		if d.StackDepth() >= 2*rules.MaxFlowDepth {

@@ -37,7 +37,8 @@ func (m Message) Value() (queue.Message, error) {
 		ID: m.ID, Payload: m.Payload, Key: m.Key, Priority: m.Priority, Kind: m.Kind, Headers: m.Headers, Unique: m.Unique,
 	}
 	var err error
-	if out.IfExists, err = queue.ParseIfExists(cmp.Or(m.IfExists, "refuse")); err != nil {
+	out.IfExists, err = queue.ParseIfExists(cmp.Or(m.IfExists, "refuse"))
+	if err != nil {
 		return out, fmt.Errorf("if_exists: %w", err)
 	}
 	if m.NotBefore != nil {
@@ -87,7 +88,8 @@ func (f Flow) Value() (queue.Flow, error) {
 func (f Flow) tree() (out queue.Flow, err error) {
 	out = queue.Flow{Queue: f.Queue, Optional: f.Optional, Children: make([]queue.Flow, len(f.Children))}
 	for i, child := range f.Children {
-		if out.Children[i], err = child.tree(); err != nil {
+		out.Children[i], err = child.tree()
+		if err != nil {
 			return out, fmt.Errorf("children[%d]: %w", i, err)
 		}
 	}

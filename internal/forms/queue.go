@@ -57,10 +57,12 @@ type SettingsUpdate struct {
 // Value returns the arguments for Configure. The list is empty if u changes nothing.
 func (u SettingsUpdate) Value() (s queue.Settings, only []queue.Setting, err error) {
 	if u.Concurrency != nil {
-		s.Concurrency, only = *u.Concurrency, append(only, queue.ConcurrencySetting)
+		s.Concurrency = *u.Concurrency
+		only = append(only, queue.ConcurrencySetting)
 	}
 	if u.Rate != nil {
-		s.Rate, only = *u.Rate, append(only, queue.RateSetting)
+		s.Rate = *u.Rate
+		only = append(only, queue.RateSetting)
 	}
 	if u.PerMS != nil {
 		err = SetDuration(&s.Per, "per_ms", *u.PerMS)

@@ -114,7 +114,8 @@ func NameByte(c byte) bool {
 // COM0-9 and LPT0-9, in any case and with any extension.
 func isDevice(s string) bool {
 	base, _, _ := strings.Cut(s, ".")
-	switch base = strings.ToUpper(base); base {
+	base = strings.ToUpper(base)
+	switch base {
 	case "CON", "PRN", "AUX", "NUL":
 		return true
 	}

@@ -110,7 +110,8 @@ func (a Action) Step(ctx context.Context, s queue.Store, targets []Target, repor
 			for _, t := range targets[:n] {
 				report(t, nil)
 			}
-			targets, n = targets[n:], 2*n
+			targets = targets[n:]
+			n = 2 * n
 		case errors.Is(err, queue.ErrUncertain):
 			return targets, err
 		case ok && refused.Index > 0: // commit the changes before it
@@ -121,7 +122,8 @@ func (a Action) Step(ctx context.Context, s queue.Store, targets []Target, repor
 			return targets, err
 		case slices.ContainsFunc(refusals, func(e error) bool { return errors.Is(err, e) }):
 			report(targets[0], a.refusal(ctx, s, targets[0], refused.Err))
-			targets, n = targets[1:], n/2+1
+			targets = targets[1:]
+			n = n/2 + 1
 		default:
 			return targets, refused.Err
 		}

@@ -38,7 +38,8 @@ func Groups(ctx context.Context, s queue.Store, f Filter) (groups []*Group, conf
 			g.First = e.FailedAt
 		}
 		if !e.FailedAt.Before(g.Last) {
-			g.Last, g.Example = e.FailedAt, e
+			g.Last = e.FailedAt
+			g.Example = e
 		}
 	})
 	if err != nil {

@@ -24,7 +24,8 @@ var (
 func Headline(text string) string {
 	text = strings.TrimSpace(text)
 	first, _, multiline := strings.Cut(text, "\n")
-	if first = strings.TrimSpace(first); !multiline {
+	first = strings.TrimSpace(first)
+	if !multiline {
 		return first
 	}
 	prefix := commandRE.FindString(text)
@@ -49,7 +50,8 @@ func outputHeadline(output string) string {
 	if i := slices.IndexFunc(lines, exceptionRE.MatchString); i >= 0 {
 		return lines[i]
 	}
-	if lines = slices.DeleteFunc(lines, trailerRE.MatchString); len(lines) > 0 {
+	lines = slices.DeleteFunc(lines, trailerRE.MatchString)
+	if len(lines) > 0 {
 		return lines[0]
 	}
 	return output

@@ -48,7 +48,8 @@ var (
 func Pattern(e queue.Entry) string {
 	line := childRE.ReplaceAllString(Headline(e.LastError), "child <id> $1")
 	var out strings.Builder
-	previous, end := "", 0
+	previous := ""
+	end := 0
 	for _, at := range wordRE.FindAllStringIndex(line, -1) {
 		word := line[at[0]:at[1]]
 		if masked := mask(word, e); masked != word && !isCode(previous, line[end:at[0]], word, line[at[1]:]) {
@@ -56,7 +57,8 @@ func Pattern(e queue.Entry) string {
 		}
 		out.WriteString(line[end:at[0]])
 		out.WriteString(word)
-		previous, end = word, at[1]
+		previous = word
+		end = at[1]
 	}
 	return bracketedRE.ReplaceAllString(out.String()+line[end:], "$1")
 }

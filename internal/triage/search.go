@@ -49,8 +49,10 @@ func (f Filter) matcher() func(queue.Entry) bool {
 		if short {
 			name, _, _ = strings.Cut(name, "~")
 		}
-		return (contains(e.ID) || contains(name) || contains(e.Key) || inError(e)) &&
-			(f.Group == "" || f.Group == groupID(Pattern(e)))
+		if !contains(e.ID) && !contains(name) && !contains(e.Key) && !inError(e) {
+			return false
+		}
+		return f.Group == "" || f.Group == groupID(Pattern(e))
 	}
 }
 
@@ -78,10 +80,13 @@ func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, b
 		return Page{}, err
 	}
 	start, found := slices.BinarySearch(sources, first)
-	if sources = sources[start:]; !found {
+	sources = sources[start:]
+	if !found {
 		position = ""
 	}
-	out, match, size := Page{Page: queue.Page{Confirmed: confirmed}}, f.matcher(), batchSize
+	out := Page{Page: queue.Page{Confirmed: confirmed}}
+	match := f.matcher()
+	size := batchSize
 	for len(sources) > 0 && len(out.Entries) < limit && budget > 0 {
 		wanted := limit - len(out.Entries)
 		if f.Text == "" && f.Group == "" {
@@ -106,10 +111,12 @@ func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, b
 		for _, i := range matches {
 			out.Entries = append(out.Entries, p.Entries[i])
 		}
-		out.Confirmed, out.Revision = out.Confirmed && p.Confirmed, p.Revision
+		out.Confirmed = out.Confirmed && p.Confirmed
+		out.Revision = p.Revision
 		out.Scanned += len(p.Entries)
 		budget -= len(p.Entries) + 1
-		if position = p.Next; position == "" {
+		position = p.Next
+		if position == "" {
 			sources = sources[1:]
 		} else if len(p.Entries) < size {
 			budget -= rules.MaxClaim // the store skipped that many
@@ -163,7 +170,8 @@ func (f Filter) list(ctx context.Context, s queue.Store, source, after string, l
 
 // eachFailed visits every failed message that matches f.
 func eachFailed(ctx context.Context, s queue.Store, f Filter, visit func(queue.Entry)) (confirmed bool, err error) {
-	f.State, confirmed = queue.Failed, true
+	f.State = queue.Failed
+	confirmed = true
 	for after := ""; ; {
 		p, err := Search(ctx, s, f, after, batchSize, batchSize)
 		if err != nil {
@@ -172,7 +180,9 @@ func eachFailed(ctx context.Context, s queue.Store, f Filter, visit func(queue.E
 		for _, e := range p.Entries {
 			visit(e)
 		}
-		if after, confirmed = p.Next, confirmed && p.Confirmed; after == "" {
+		after = p.Next
+		confirmed = confirmed && p.Confirmed
+		if after == "" {
 			return confirmed, nil
 		}
 	}

@@ -84,7 +84,8 @@ func (s *service) poll(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "after must be an update ID", http.StatusBadRequest)
 		return
 	}
-	from, timeout := max(0, after-s.first+1), time.After(25*time.Second)
+	from := max(0, after-s.first+1)
+	timeout := time.After(25 * time.Second)
 	for {
 		s.mu.Lock()
 		updates, added := s.updates, s.added
@@ -120,7 +121,8 @@ func (s *service) post(h func(http.ResponseWriter, *http.Request, message)) http
 
 func (s *service) send(w http.ResponseWriter, r *http.Request, m message) {
 	if now := time.Now().Unix(); now != s.second {
-		s.second, s.inSecond = now, 0
+		s.second = now
+		s.inSecond = 0
 	}
 	s.inSecond++
 	s.sends++

@@ -66,7 +66,8 @@ func Run(t *testing.T, program string, args ...string) string {
 // Start starts cmd and returns a function that kills its process group. That
 // also happens when the test ends.
 func Start(t *testing.T, cmd *exec.Cmd) (kill func()) {
-	cmd.Stderr, cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Stderr = os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	Check(t, cmd.Start())
 	kill = sync.OnceFunc(func() {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // it may have exited

@@ -119,7 +119,8 @@ func inParallel(n int, f func(i int) error) error {
 				if stop {
 					return
 				}
-				if errs[i] = f(i); errs[i] != nil {
+				errs[i] = f(i)
+				if errs[i] != nil {
 					mu.Lock()
 					bad = min(bad, i)
 					mu.Unlock()

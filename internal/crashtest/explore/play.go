@@ -20,9 +20,11 @@ func (e *explorer) play(w snapshot, step string, run bool) (snapshot, *faultfs.W
 	if err != nil {
 		return w, nil, err
 	}
-	disk, j := w.disk.Clone(), w.journal.copy()
+	disk := w.disk.Clone()
+	j := w.journal.copy()
 	p := disk.Process()
-	plan.SplitWrites, plan.Reads = true, e.o.Reads
+	plan.SplitWrites = true
+	plan.Reads = e.o.Reads
 	plan.OnStop = func() { j.close(); p.Kill() }
 	wr := faultfs.Wrap(p, plan)
 	err = report.Guard(e.t, e.o.Timeout, func(t testing.TB) error {

@@ -53,7 +53,8 @@ func (e *explorer) replay(text string) {
 			w = e.live(w)
 		case strings.HasPrefix(step, "image="):
 			var img *simfs.Disk
-			if img, err = w.disk.Image(strings.TrimPrefix(step, "image=")); err == nil {
+			img, err = w.disk.Image(strings.TrimPrefix(step, "image="))
+			if err == nil {
 				w = w.after(img, w.journal, step)
 			}
 		default:
@@ -106,7 +107,8 @@ func parsePlan(text string) (faultfs.Plan, error) {
 		if err != nil {
 			return faultfs.Plan{}, err
 		}
-		if plan.Die, err = strconv.Atoi(parts[5]); err != nil {
+		plan.Die, err = strconv.Atoi(parts[5])
+		if err != nil {
 			return faultfs.Plan{}, bad
 		}
 		return plan, nil

@@ -102,7 +102,8 @@ func (w *Wrapper) splitsWrites() bool {
 
 func (d *faultDir) Rename(oldName, newName string) error {
 	c := d.call(fsguard.OpRename, newName, func() error { return d.dir.Rename(oldName, newName) })
-	c.name, c.from = oldName+" to "+newName, path.Join(d.path, oldName)
+	c.name = oldName + " to " + newName
+	c.from = path.Join(d.path, oldName)
 	return d.w.run(c)
 }
 
@@ -123,10 +124,13 @@ func (d *faultDir) between(op fsguard.Op, oldName string, to fsguard.Dir, newNam
 	do func(string, fsguard.Dir, string) error) error {
 	c := d.call(op, newName, nil)
 	if t, ok := to.(*faultDir); ok {
-		to, c.also, c.path = t.dir, t.handle, path.Join(t.path, newName)
+		to = t.dir
+		c.also = t.handle
+		c.path = path.Join(t.path, newName)
 	}
 	c.do = func() error { return do(oldName, to, newName) }
-	c.name, c.from = oldName+" to "+newName, path.Join(d.path, oldName)
+	c.name = oldName + " to " + newName
+	c.from = path.Join(d.path, oldName)
 	return d.w.run(c)
 }
 
@@ -142,7 +146,8 @@ func (d *faultDir) Sync() error { return d.syncIn(0) }
 
 func (d *faultDir) syncIn(group int) error {
 	c := d.call(fsguard.OpSyncDir, ".", d.dir.Sync)
-	c.name, c.group = d.Name(), group
+	c.name = d.Name()
+	c.group = group
 	return d.w.run(c)
 }
 

@@ -42,7 +42,11 @@ func Wrap(inner fsguard.FS, plan Plan) *Wrapper {
 func (w *Wrapper) Arm(plan Plan) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.plan, w.n, w.matched, w.fired, w.events = plan, 0, 0, false, nil
+	w.plan = plan
+	w.n = 0
+	w.matched = 0
+	w.fired = false
+	w.events = nil
 }
 
 // Open lists the paths of the descriptions that are open, sorted.

@@ -24,7 +24,8 @@ func (f *faultFile) ReadAt(p []byte, off int64) (n int, err error) {
 	err = f.run(fsguard.OpRead, func() (err error) {
 		n, err = f.file.ReadAt(p, off)
 		if errors.Is(err, io.EOF) {
-			end, err = err, nil
+			end = err
+			err = nil
 		}
 		return err
 	})

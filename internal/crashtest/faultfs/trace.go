@@ -21,7 +21,9 @@ type Event struct {
 }
 
 func (e Event) String() string {
-	number, from, result := "", "", ""
+	number := ""
+	from := ""
+	result := ""
 	if e.N > 0 {
 		number = fmt.Sprint(e.N)
 	}
@@ -87,7 +89,8 @@ func (w *Wrapper) SyncGroups() [][]string {
 		i, ok := at[e.Group]
 		if !ok {
 			i = len(out)
-			at[e.Group], out = i, append(out, nil)
+			at[e.Group] = i
+			out = append(out, nil)
 		}
 		out[i] = append(out[i], e.Path)
 	}

@@ -65,7 +65,8 @@ func (s featureStore) Cancel(ctx context.Context, ref queue.Ref) (bool, error) {
 func (s featureStore) Enqueue(ctx context.Context, name string, m queue.Message) (queue.Enqueued, error) {
 	out, err := s.Store.Enqueue(ctx, name, m)
 	if s.fault == IgnoreUniqueKey && errors.Is(err, queue.ErrDuplicate) {
-		m.Unique, m.UniqueFor = "", 0
+		m.Unique = ""
+		m.UniqueFor = 0
 		return s.Store.Enqueue(ctx, name, m)
 	}
 	return out, err

@@ -46,7 +46,8 @@ func (x *interleaver) replay(text string) error {
 				at = c
 			}
 		}
-		if at.disk, err = at.disk.Image(s.image); err == nil {
+		at.disk, err = at.disk.Image(s.image)
+		if err == nil {
 			err = x.check(r, s, at, true)
 		}
 	}

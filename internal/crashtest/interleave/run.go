@@ -96,7 +96,8 @@ func (r *run) client(c *Client) {
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		r.done[c.Index], r.errs[c.Index] = true, err
+		r.done[c.Index] = true
+		r.errs[c.Index] = err
 	}()
 	err = r.play.Run(c)
 }
@@ -157,7 +158,9 @@ func (r *run) schedule(plan schedule, choose chooser, cuts bool) error {
 func (r *run) active() (out []int, err error) {
 	for i, c := range r.clients {
 		c.mu.Lock()
-		done, dead, err := r.done[i], c.dead, r.errs[i]
+		done := r.done[i]
+		dead := c.dead
+		err := r.errs[i]
 		c.mu.Unlock()
 		switch {
 		case dead:

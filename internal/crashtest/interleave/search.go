@@ -71,7 +71,8 @@ func (x *interleaver) bounded() error {
 				x.usual = len(r.steps)
 			}
 		}
-		x.stats.Schedules, x.stats.Possible = append(x.stats.Schedules, ran), append(x.stats.Possible, len(level))
+		x.stats.Schedules = append(x.stats.Schedules, ran)
+		x.stats.Possible = append(x.stats.Possible, len(level))
 		if ran < len(level) {
 			break // the next level would be incomplete
 		}

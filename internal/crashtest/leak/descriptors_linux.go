@@ -30,7 +30,8 @@ func since(before, after map[string]string) (left []string) {
 		if before[fd] == target || strings.HasPrefix(target, "anon_inode:[event") {
 			continue
 		}
-		if target = strings.TrimSuffix(target, " (deleted)"); stay[target] > 0 {
+		target = strings.TrimSuffix(target, " (deleted)")
+		if stay[target] > 0 {
 			stay[target]--
 			continue
 		}

@@ -115,7 +115,9 @@ func leadTo(levels, parts []string) bool {
 
 // split splits pattern at each sep outside brackets, like package testing.
 func split(pattern string, sep byte) (parts []string) {
-	from, round, square := 0, 0, 0
+	from := 0
+	round := 0
+	square := 0
 	for i := 0; i < len(pattern); i++ {
 		switch pattern[i] {
 		case '\\':

@@ -71,14 +71,16 @@ func parse(text string) result {
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
 		lastLine, event, marked := strings.Cut(line, mark)
-		if lastLine = strings.TrimSpace(lastLine); lastLine != "" {
+		lastLine = strings.TrimSpace(lastLine)
+		if lastLine != "" {
 			r.lastLine[current] = lastLine
 		}
 		if !marked {
 			continue
 		}
 		if m := statusLine.FindStringSubmatch(strings.TrimSpace(event)); m != nil {
-			if current = m[1]; m[2] != "" {
+			current = m[1]
+			if m[2] != "" {
 				r.ended[m[3]] = m[2]
 			}
 		}
@@ -102,7 +104,8 @@ func (r result) check(s Suite, how Confinement, listed []string, err error) erro
 	excluded := map[string]bool{}
 	for _, pattern := range slices.Sorted(maps.Keys(s.Exclude)) {
 		name, sub, below := strings.Cut(pattern, "/")
-		if name = strings.Trim(name, "^$"); !slices.Contains(listed, name) {
+		name = strings.Trim(name, "^$")
+		if !slices.Contains(listed, name) {
 			wrong("%s is not a test: it cannot be excluded", name)
 		}
 		if !below || sub == "" {

@@ -64,12 +64,15 @@ func (n *inode) contentUnder(choice string) []byte {
 	case choice[0] == 'h':
 		to = number(choice)
 	case choice[0] == 't':
-		from, to = number(choice), n.unsynced()
+		from = number(choice)
+		to = n.unsynced()
 	}
-	out, at := n.base, 0
+	out := n.base
+	at := 0
 	for _, w := range n.writes {
 		if w.syncState != opSynced {
-			first, last := max(from-at, 0), min(to-at, len(w.data))
+			first := max(from-at, 0)
+			last := min(to-at, len(w.data))
 			at += len(w.data)
 			if first >= last {
 				continue
@@ -104,7 +107,8 @@ func (n *inode) unsynced() (total int) {
 
 // changed returns the range of unsynced bytes that differ from the old content.
 func (n *inode) changed() (first, last int) {
-	lost, at := n.contentUnder("l"), 0
+	lost := n.contentUnder("l")
+	at := 0
 	for _, w := range n.writes {
 		if w.syncState == opSynced {
 			continue
@@ -156,7 +160,8 @@ func (n *inode) choices() (list []string, ok bool) {
 	case count == 0:
 		return []string{""}, true
 	case !n.mode.IsDir():
-		pieces, mixtures := len(n.pieces()), []string(nil)
+		pieces := len(n.pieces())
+		mixtures := []string(nil)
 		if pieces > fewPieces {
 			return nil, false
 		}
@@ -169,7 +174,8 @@ func (n *inode) choices() (list []string, ok bool) {
 		for _, c := range slices.Concat([]string{"l", "f"}, n.tornWrites(), mixtures) {
 			content := n.contentUnder(c)
 			if !slices.ContainsFunc(seen, func(s []byte) bool { return bytes.Equal(s, content) }) {
-				seen, list = append(seen, content), append(list, c)
+				seen = append(seen, content)
+				list = append(list, c)
 			}
 		}
 		return list, true
@@ -180,7 +186,8 @@ func (n *inode) choices() (list []string, ok bool) {
 	for bits := range 1 << count {
 		c := fmt.Sprintf("%0*b", count, bits)
 		if key := signature(n.namesUnder(c, nil)); !seen[key] {
-			seen[key], list = true, append(list, c)
+			seen[key] = true
+			list = append(list, c)
 		}
 	}
 	return list, true

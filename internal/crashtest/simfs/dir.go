@@ -78,7 +78,8 @@ func (s *simDir) OpenDir(name string) (fsguard.Dir, error) {
 		n := s.n
 		if name != "." {
 			var err error
-			if n, err = s.find(name); err != nil {
+			n, err = s.find(name)
+			if err != nil {
 				return err
 			}
 		}
@@ -233,7 +234,8 @@ func (s *simDir) Sync() error {
 func (s *simDir) Space() (space fsguard.Space, err error) {
 	err = s.do(fsguard.OpSpace, s.name, func() error {
 		space = s.p.d.conf.space
-		space.Free, space.Used = s.p.d.freeBytes(), s.p.d.used
+		space.Free = s.p.d.freeBytes()
+		space.Used = s.p.d.used
 		return nil
 	})
 	return space, err

@@ -76,7 +76,8 @@ func (d *Disk) newInode(mode fs.FileMode, uid uint32) *inode {
 	n := &inode{serial: d.lastSerial, num: d.freeNumber(), mode: mode, uid: uid, locks: map[*desc]fsguard.LockMode{}}
 	d.numbers[n.num] = true
 	if mode.IsDir() {
-		n.names, n.baseNames = map[string]*inode{}, map[string]*inode{}
+		n.names = map[string]*inode{}
+		n.baseNames = map[string]*inode{}
 	}
 	d.touch(n)
 	return n
@@ -132,7 +133,8 @@ func (d *Disk) detach(dir *inode, name string, kind fsguard.Op, f syncState) {
 
 // move renames, within one directory or to another, and releases what it replaced.
 func (d *Disk) move(dir *inode, from string, toDir *inode, to string, f syncState) {
-	n, replaced := dir.names[from], toDir.names[to]
+	n := dir.names[from]
+	replaced := toDir.names[to]
 	if n == replaced {
 		return // a no-op for links to the same file (rename(2))
 	}

@@ -80,7 +80,8 @@ func (d *Disk) after(l loss) *Disk {
 	img := d.copy(func(n *inode) (map[string]*inode, []byte) {
 		return n.namesUnder(l[n.serial], voided), n.contentUnder(l[n.serial])
 	}, false)
-	img.desc, img.explain = l.String(), func() string { return d.describeLoss(l) }
+	img.desc = l.String()
+	img.explain = func() string { return d.describeLoss(l) }
 	return img
 }
 
@@ -88,8 +89,12 @@ func (d *Disk) after(l loss) *Disk {
 // is set, it preserves pending changes; otherwise the copy is fully durable.
 func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), keepUnsynced bool) *Disk {
 	out := blank(d.conf)
-	out.lastSerial, out.clock, out.desc, out.explain = d.lastSerial, d.clock, d.desc, d.explain
-	copies, ops := map[*inode]*inode{}, map[*nameOp]*nameOp{}
+	out.lastSerial = d.lastSerial
+	out.clock = d.clock
+	out.desc = d.desc
+	out.explain = d.explain
+	copies := map[*inode]*inode{}
+	ops := map[*nameOp]*nameOp{}
 	var cloneInode func(n *inode) *inode
 	copyNames := func(names map[string]*inode) map[string]*inode {
 		if names == nil {
@@ -110,13 +115,16 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), keepUnsynced b
 		}
 		copies[n] = t
 		names, data := see(n)
-		t.names, t.data = copyNames(names), data
+		t.names = copyNames(names)
+		t.data = data
 		if keepUnsynced {
-			t.base, t.writes = n.base, slices.Clone(n.writes)
+			t.base = n.base
+			t.writes = slices.Clone(n.writes)
 			t.baseNames = copyNames(n.baseNames)
 			for _, o := range n.ops {
 				c := *o
-				c.node, ops[o] = cloneInode(o.node), &c
+				c.node = cloneInode(o.node)
+				ops[o] = &c
 				t.ops = append(t.ops, &c)
 			}
 		} else {
@@ -179,10 +187,12 @@ func (d *Disk) adopt(copies map[*inode]*inode) {
 
 // reachable lists the inodes visible now or in any image, parents first.
 func (d *Disk) reachable() []*inode {
-	list, seen := []*inode{d.root}, map[*inode]bool{d.root: true}
+	list := []*inode{d.root}
+	seen := map[*inode]bool{d.root: true}
 	add := func(n *inode) {
 		if !seen[n] {
-			seen[n], list = true, append(list, n)
+			seen[n] = true
+			list = append(list, n)
 		}
 	}
 	for i := 0; i < len(list); i++ {
@@ -202,7 +212,8 @@ func (d *Disk) reachable() []*inode {
 // describeLoss formats l for Describe.
 func (d *Disk) describeLoss(l loss) string {
 	var b strings.Builder
-	paths, voided := d.paths(), d.voided(l)
+	paths := d.paths()
+	voided := d.voided(l)
 	for _, n := range d.reachable() {
 		choice, ok := l[n.serial]
 		if !n.mode.IsDir() {

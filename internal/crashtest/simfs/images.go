@@ -35,7 +35,8 @@ func (d *Disk) Images(limit int, seed uint64) iter.Seq[*Disk] {
 // are exhaustive.
 func (d *Disk) CountImages(limit int, seed uint64) (count int, exhaustive bool) {
 	d = d.Clone()
-	if count = d.count(limit); count <= limit {
+	count = d.count(limit)
+	if count <= limit {
 		return count, true
 	}
 	count = 0
@@ -48,7 +49,8 @@ func (d *Disk) CountImages(limit int, seed uint64) (count int, exhaustive bool) 
 // count counts the possible images, but stops past limit.
 func (d *Disk) count(limit int) (count int) {
 	for l := range d.everyLoss() {
-		if count++; l == nil || count > limit {
+		count++
+		if l == nil || count > limit {
 			return limit + 1
 		}
 	}
@@ -83,7 +85,8 @@ func (x *expander) expand(queue []*inode, at int) bool {
 	n := queue[at]
 	choices, ok := x.listed[n]
 	if !ok {
-		if choices, ok = n.choices(); !ok {
+		choices, ok = n.choices()
+		if !ok {
 			x.yield(nil)
 			return false
 		}
@@ -160,7 +163,8 @@ func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 		r := rand.New(rand.NewPCG(seed, 0))
 		// Give up after 100 consecutive duplicates.
 		for try, last := 0, 0; len(emitted) < limit && try < last+100; try++ {
-			l, p := loss{}, []float64{0.2, 0.5, 0.8, 0.95}[try%4]
+			l := loss{}
+			p := []float64{0.2, 0.5, 0.8, 0.95}[try%4]
 			for _, n := range unsynced {
 				l[n.serial] = n.anyChoice(r, p)
 			}

@@ -105,8 +105,10 @@ func (n *inode) fold() {
 
 // settle makes everything visible durable, whatever failed before.
 func (n *inode) settle() {
-	n.base, n.writes = n.data, nil
-	n.baseNames, n.ops = maps.Clone(n.names), nil
+	n.base = n.data
+	n.writes = nil
+	n.baseNames = maps.Clone(n.names)
+	n.ops = nil
 }
 
 func (n *inode) info(zeroSizes bool) fsguard.Info {

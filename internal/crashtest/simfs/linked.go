@@ -20,7 +20,8 @@ func (d *Disk) voided(l loss) map[*nameOp]bool {
 	if d.linked == nil {
 		return nil
 	}
-	voided, known := map[*nameOp]bool{}, map[*nameOp]bool{}
+	voided := map[*nameOp]bool{}
+	known := map[*nameOp]bool{}
 	for _, n := range d.linked {
 		for o, survives := range n.outcomes(l[n.serial]) {
 			voided[o] = !survives
@@ -59,7 +60,8 @@ func (x *expander) expandLinked(d *Disk) {
 		text := fmt.Sprintf("%0*b", total, bits)
 		for _, n := range d.linked {
 			if count := n.uncertain(); count > 0 {
-				x.l[n.serial], text = text[:count], text[count:]
+				x.l[n.serial] = text[:count]
+				text = text[count:]
 			}
 		}
 		key, files := d.shown(x.l)

@@ -33,7 +33,8 @@ func (n *inode) pieces() (list []write) {
 		for off, data := w.off, w.data; len(data) > 0; {
 			length := min(size-off%size, len(data))
 			list = append(list, write{off: off, data: data[:length]})
-			off, data = off+length, data[length:]
+			off += length
+			data = data[length:]
 		}
 	}
 	if len(list) < 3 {
@@ -45,7 +46,8 @@ func (n *inode) pieces() (list []write) {
 // mixed returns the content if the synced writes and the selected pieces
 // survive.
 func (n *inode) mixed(digits string) []byte {
-	out, pieces := n.base, n.pieces()
+	out := n.base
+	pieces := n.pieces()
 	for _, w := range n.writes {
 		if w.syncState == opSynced {
 			out = w.over(out)

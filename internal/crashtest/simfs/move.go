@@ -49,7 +49,8 @@ func (s *simDir) pair(oldName string, to fsguard.Dir, newName string, refused er
 	case t.closed:
 		return nil, nil, nil, errClosed
 	}
-	if n, err = s.find(oldName); err == nil {
+	n, err = s.find(oldName)
+	if err == nil {
 		existing, err = t.lookup(newName)
 	}
 	return t, n, existing, err

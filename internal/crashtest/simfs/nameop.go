@@ -126,7 +126,8 @@ func (n *inode) guards(names ...string) (list []*nameOp) {
 func (o *nameOp) emptied(gone *inode, name string) *nameOp {
 	if gone != nil {
 		if deps := gone.guards(); len(deps) > 0 {
-			o.deps, o.guard = append(o.deps, deps...), name
+			o.deps = append(o.deps, deps...)
+			o.guard = name
 		}
 	}
 	return o
@@ -168,7 +169,8 @@ func (n *inode) outcomes(choice string) iter.Seq2[*nameOp, bool] {
 		for _, o := range n.ops {
 			survives := o.syncState == opSynced
 			if !survives && choice != "" {
-				survives, choice = choice[0] == '1', choice[1:]
+				survives = choice[0] == '1'
+				choice = choice[1:]
 			}
 			if !yield(o, survives) {
 				return

@@ -144,7 +144,8 @@ func (d *Disk) resolve(path string, uid uint32, depth int) (*inode, error) {
 	if path == "" {
 		return nil, syscall.ENOENT
 	}
-	at, above := d.root, []*inode(nil)
+	at := d.root
+	above := []*inode(nil)
 	parts := strings.Split(path, "/")
 	for i, part := range parts {
 		switch {
@@ -156,7 +157,8 @@ func (d *Disk) resolve(path string, uid uint32, depth int) (*inode, error) {
 			return nil, syscall.EACCES
 		case part == "..":
 			if len(above) > 0 {
-				at, above = above[len(above)-1], above[:len(above)-1]
+				at = above[len(above)-1]
+				above = above[:len(above)-1]
 			}
 			continue
 		}

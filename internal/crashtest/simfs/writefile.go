@@ -23,7 +23,8 @@ func WriteFile(dir fsguard.Dir, name string, data []byte) error {
 	}
 	for i := 1; ; i++ { // the first unused number, to stay deterministic
 		temp = "." + name + strconv.Itoa(i)
-		if file, err = dir.Create(temp); !errors.Is(err, fs.ErrExist) {
+		file, err = dir.Create(temp)
+		if !errors.Is(err, fs.ErrExist) {
 			break
 		}
 	}

@@ -23,7 +23,8 @@ func (s *fixture) audit() {
 			if seen[e.Generation] || e.Fence != 0 && fences[e.Fence] {
 				s.Errorf("generation or fence is not unique: %s", entryLine(e))
 			}
-			seen[e.Generation], fences[e.Fence] = true, true
+			seen[e.Generation] = true
+			fences[e.Fence] = true
 		}
 	}
 	failed := map[string]uint64{} // by queue of origin
@@ -54,7 +55,8 @@ func (s *fixture) audit() {
 func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	s.Helper()
 	var due []queue.Entry
-	got, n := v.status.Queues[name], queue.QueueStatus{}
+	got := v.status.Queues[name]
+	n := queue.QueueStatus{}
 	for i, e := range es {
 		if want := s.stateOf(e, es); e.State != want {
 			s.Errorf("queue %s: want state %s for %s", name, want, entryLine(e))
@@ -82,10 +84,14 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 		s.auditEntry(name, e)
 	}
 	n.Pending = n.Ready + n.Scheduled + n.Blocked
-	n.Failed, n.Paused, n.FailedNamespace, n.Counters = got.Failed, got.Paused, got.FailedNamespace, got.Counters
+	n.Failed = got.Failed
+	n.Paused = got.Paused
+	n.FailedNamespace = got.FailedNamespace
+	n.Counters = got.Counters
 	periodic, err := s.Store.ListPeriodic(s.ctx, name)
 	s.must(err)
-	n.Settings, n.Periodic = got.Settings, uint64(len(periodic))
+	n.Settings = got.Settings
+	n.Periodic = uint64(len(periodic))
 	if got != n {
 		s.Errorf("queue %s: the status is %+v, but the listing has %+v", name, got, n)
 	}

@@ -63,7 +63,8 @@ func cancelPending(s *fixture) {
 func cancelRunning(s *fixture) {
 	s.putKeyed(mail, "k", "a", "b")
 	s.put(mail, "c")
-	r, other := s.running(), s.take(mail, "c").Receipt
+	r := s.running()
+	other := s.take(mail, "c").Receipt
 	renew := queue.ExtendChange{Receipt: r, Lease: minute}
 	p := s.parkCancelled(r, slices.Repeat([]queue.Receipt{other}, 20)...)
 	equal(s, "cancelling", s.update(renew)[0].Cancelling, false)
@@ -107,7 +108,8 @@ func cancelRace(s *fixture) {
 			}
 			return err
 		})
-		if s.must(errs[1]); errs[0] != nil {
+		s.must(errs[1])
+		if errs[0] != nil {
 			s.is(errs[0], queue.ErrNotFound)
 		}
 		ran := len(c.Deliveries) > 0

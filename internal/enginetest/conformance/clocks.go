@@ -31,7 +31,8 @@ func (s *fixture) whileAhead(d time.Duration, f func()) {
 
 func clockTick(s *fixture) {
 	interval, cron := every(5*minute), every(0)
-	cron.Cron, cron.Zone = "*/5 * * * *", "UTC"
+	cron.Cron = "*/5 * * * *"
+	cron.Zone = "UTC"
 	for _, p := range []queue.Periodic{interval, cron} {
 		for _, notice := range []func(){
 			func() { s.reap(queue.ReapOptions{Queues: []string{desk}}) },
@@ -104,7 +105,9 @@ func clockManyDelays(s *fixture) {
 func clockSmallStep(s *fixture) {
 	s.Advance(48 * time.Hour)
 	p := every(0)
-	p.Cron, p.Zone, p.KeepAll = "@daily", "UTC", true
+	p.Cron = "@daily"
+	p.Zone = "UTC"
+	p.KeepAll = true
 	s.fires(s.setPeriodic(p).Sub(s.Now()), 1)
 	s.put(desk, "a")
 	due := s.retry(s.take(desk, "a").Receipt, queue.RetryOptions{Delay: time.Second}).NotBefore

@@ -110,7 +110,8 @@ func combinedBatches(s *fixture) {
 	} {
 		s.Log(c.name)
 		changes := c.changes(s)
-		want, before := s.status(mail).Counters, s.snapshot().status.Revision
+		want := s.status(mail).Counters
+		before := s.snapshot().status.Revision
 		s.update(changes...)
 		equal(s, "revision", s.snapshot().status.Revision, before+1)
 		s.wantGauges(mail, c.wantGauges)
@@ -127,7 +128,8 @@ func combinedOutcomes(s *fixture) {
 	s.puts(mail, "named", "capped", "failed", "purged")
 	s.fail(s.load(mail, "failed").Receipt, "before")
 	s.fail(s.load(mail, "purged").Receipt, "before")
-	named, capped := s.load(mail, "named").Receipt, s.load(mail, "capped").Receipt
+	named := s.load(mail, "named").Receipt
+	capped := s.load(mail, "capped").Receipt
 	out := s.update(
 		queue.LoadChange{Queue: mail, ID: "loaded", Options: queue.LoadOptions{Lease: minute, Label: "w"}},
 		queue.ReapChange{Receipt: named},

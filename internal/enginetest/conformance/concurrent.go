@@ -157,7 +157,8 @@ func concurrentSnapshots(s *fixture) {
 			case st.Revision < revision, n.Claimed < before.Claimed, n.Completed < before.Completed:
 				return fmt.Errorf("a snapshot of revision %d, %+v, came after one of %d, %+v", st.Revision, n, revision, before)
 			}
-			revision, before = st.Revision, n
+			revision = st.Revision
+			before = n
 			return nil
 		})
 	})

@@ -88,7 +88,8 @@ func (e ending) plain(s *fixture) {
 
 func (e ending) retained(s *fixture) {
 	a := s.put(mail, "a", retain(time.Hour)).Ref()
-	if e.end(s); e.state != queue.Unknown {
+	e.end(s)
+	if e.state != queue.Unknown {
 		s.sameTime("end", s.outcome(a).EndedAt, s.Now())
 	}
 	s.Advance(time.Hour - time.Millisecond)
@@ -110,7 +111,8 @@ func (e ending) awaited(s *fixture) {
 
 func (e ending) uniqueKey(s *fixture) {
 	a := s.put(mail, "a", unique("u", time.Hour))
-	if e.end(s); e.state == queue.Completed {
+	e.end(s)
+	if e.state == queue.Completed {
 		s.Advance(time.Hour - time.Millisecond)
 		s.reap(queue.ReapOptions{})
 		s.holdsUnique(a, "u")
@@ -121,7 +123,8 @@ func (e ending) uniqueKey(s *fixture) {
 
 func (e ending) requiredChild(s *fixture) {
 	parent := s.flow(node(desk, "p", node(mail, "a")))[0].Ref()
-	if e.end(s); e.state == queue.Completed {
+	e.end(s)
+	if e.state == queue.Completed {
 		s.take(desk, "p")
 	} else if out := s.outcome(parent); out.State != queue.Failed || !strings.Contains(out.Error, "mail/a") || !strings.Contains(out.Error, e.detail) {
 		s.Fatalf("parent: got %+v, want a failure that names the child and its error", out)
@@ -138,7 +141,8 @@ func (e ending) optionalChild(s *fixture) {
 // reported checks what the parent reads, which needs no retention.
 func (e ending) reported(s *fixture, parent queue.Ref) {
 	if e.state == queue.Unknown {
-		e.state, e.detail = queue.Cancelled, "cleared"
+		e.state = queue.Cancelled
+		e.detail = "cleared"
 	}
 	s.isOutcome(s.children(parent, 1)[0], e.state, e.detail)
 }

@@ -25,7 +25,9 @@ var (
 )
 
 func (e matrixEvent) named(name string, state messageState, happens func(s *fixture, d queue.Delivery)) matrixEvent {
-	e.name, e.after, e.happens = name, state, happens
+	e.name = name
+	e.after = state
+	e.happens = happens
 	return e
 }
 

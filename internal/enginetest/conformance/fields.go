@@ -31,7 +31,8 @@ func everyField(variant string) func(*fixture) {
 func fieldsKept(s *fixture) {
 	headers := map[string]string{"trace": "\"é\"\x00\n/", "1": ""}
 	p := every(time.Second)
-	p.Message.Kind, p.Message.Headers = "send mail", maps.Clone(headers)
+	p.Message.Kind = "send mail"
+	p.Message.Headers = maps.Clone(headers)
 	s.setPeriodic(p)
 	s.enqueueBatch(mail, p.Message)
 	clear(p.Message.Headers)
@@ -67,7 +68,8 @@ func fieldsLargest(s *fixture) {
 	m := message("a", retain(rules.MaxLease), unique("u", rules.MaxLease))
 	m.Headers = headersOf(rules.MaxHeaders, rules.MaxHeaderBytes/rules.MaxHeaders)
 	s.enqueueBatch(mail, m)
-	d, result := s.take(mail, "a"), digits(rules.MaxInlineBytes)
+	d := s.take(mail, "a")
+	result := digits(rules.MaxInlineBytes)
 	equal(s, "same headers", maps.Equal(d.Headers, m.Headers), true)
 	s.update(queue.ExtendChange{Receipt: d.Receipt, Progress: digits(rules.MaxProgressBytes)})
 	s.update(queue.AckChange{Receipt: d.Receipt, Result: result})
@@ -116,7 +118,9 @@ func fieldsInvalid(s *fixture) {
 				v.Payload = digits(1)
 				_, err = s.Store.Enqueue(s.ctx, mail, v)
 			case P:
-				v.Queue, v.Name, v.Message.Payload = mail, "job"+v.Name, digits(1)
+				v.Queue = mail
+				v.Name = "job" + v.Name
+				v.Message.Payload = digits(1)
 				_, err = s.Store.SetPeriodic(s.ctx, v)
 			case queue.Flow:
 				_, err = s.Store.EnqueueFlow(s.ctx, v)

@@ -100,7 +100,8 @@ func (s *fixture) refuses(want error, call func() error) error {
 func (s *fixture) lost(err error, r queue.Receipt, want error, current uint64) {
 	s.Helper()
 	var lost *queue.LostError
-	if s.is(err, want); !errors.Is(err, queue.ErrLost) || !errors.As(err, &lost) {
+	s.is(err, want)
+	if !errors.Is(err, queue.ErrLost) || !errors.As(err, &lost) {
 		s.Fatalf("got error %v (%[1]T), want a *queue.LostError", err)
 	}
 	if lost.Queue != r.Queue || lost.ID != r.ID || lost.Attempt != r.Attempt || lost.Current != current || lost.Reason == "" ||

@@ -88,7 +88,8 @@ func flowOrder(s *fixture) {
 
 	s.Advance(time.Hour)
 	s.reap(queue.ReapOptions{})
-	d, out := s.take(desk, "p"), s.children(es[0].Ref(), 2)
+	d := s.take(desk, "p")
+	out := s.children(es[0].Ref(), 2)
 	equal(s, "children", d.Children, 2)
 	equal(s, "second child", out[1].Ref, es[3].Ref())
 	s.isOutcome(out[0], queue.Completed, "3")

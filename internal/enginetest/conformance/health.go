@@ -121,7 +121,8 @@ func healthUnhandled(s *fixture) {
 	if detail := s.wantFindings("warning unhandled_kind mail").Findings[0].Detail; !strings.Contains(detail, "resize") {
 		s.Fatalf("the detail %q does not name the kind", detail)
 	}
-	began, unhandled := s.Now(), queue.ReleaseOptions{Unhandled: true}
+	began := s.Now()
+	unhandled := queue.ReleaseOptions{Unhandled: true}
 	s.Advance(rules.DefaultMaxWait)
 	s.must(s.Store.Release(s.ctx, s.running(), unhandled))
 	s.sameTime("since", s.wantFindings("problem unhandled_kind mail").Findings[0].Since, began)

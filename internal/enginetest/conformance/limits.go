@@ -91,7 +91,8 @@ func limitRate(s *fixture) {
 	s.Advance(40 * time.Second)
 	s.takes(mail, 9, "a b")
 	s.configure(mail, settings) // does not reset the window
-	p, before := s.parkDue(mail), s.revision()
+	p := s.parkDue(mail)
+	before := s.revision()
 	s.Advance(20*time.Second - time.Millisecond)
 	s.takes(mail, 9, "")
 	equal(s, "revision", s.revision(), before)

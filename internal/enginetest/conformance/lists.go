@@ -72,7 +72,8 @@ func listsPages(s *fixture) {
 			if len(p.Entries) > limit || pages > 8 {
 				s.Fatalf("page %d has %d entries of at most %d", pages, len(p.Entries), limit)
 			}
-			if after = p.Next; after == "" {
+			after = p.Next
+			if after == "" {
 				break
 			}
 		}
@@ -212,7 +213,9 @@ func listFiltered(s *fixture) {
 				page, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{}, o)
 			}
 			s.must(err)
-			if got, o.After = append(got, page.Entries...), page.Next; o.After == "" {
+			got = append(got, page.Entries...)
+			o.After = page.Next
+			if o.After == "" {
 				break
 			}
 		}

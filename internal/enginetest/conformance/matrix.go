@@ -79,7 +79,8 @@ func (e matrixEvent) check(s *fixture, call string, effect func(messageState) me
 	s.audit()
 	want := e.after
 	if call == "reap" && want.Returned == "reaped" { // the lease has already ended
-		e.refused, e.current = queue.ErrStale, want.Attempts
+		e.refused = queue.ErrStale
+		e.current = want.Attempts
 	}
 	if e.refused == nil {
 		s.must(s.settle(call, d.Receipt))
@@ -95,7 +96,8 @@ func (e matrixEvent) check(s *fixture, call string, effect func(messageState) me
 // in shares the fixture's store with a subtest.
 func (s *fixture) in(t *testing.T) *fixture {
 	sub := *s
-	sub.T, sub.ctx = t, t.Context()
+	sub.T = t
+	sub.ctx = t.Context()
 	return &sub
 }
 

@@ -126,7 +126,8 @@ func namespacesListed(s *fixture) {
 			s.Fatalf("a page of %d entries", len(page.Entries))
 		}
 		got = append(got, page.Entries...)
-		if after = page.Next; after == "" {
+		after = page.Next
+		if after == "" {
 			break
 		}
 	}
@@ -142,7 +143,8 @@ func namespacesAll(s *fixture) {
 	s.keepFailedIn(mail, "bad")
 	s.failIn(mail, "c")
 	for name, want := range map[string]string{"": ":c :d bad:c bad/worse:a ", mail: ":c bad:c bad/worse:a "} {
-		got, o := "", queue.ListOptions{Limit: 1}
+		got := ""
+		o := queue.ListOptions{Limit: 1}
 		for more := true; more; more = o.After != "" {
 			page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: name, AllNamespaces: true}, o)
 			s.must(err)

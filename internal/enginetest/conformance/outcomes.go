@@ -63,7 +63,8 @@ func (s *fixture) wantStates(es []queue.Enqueued, want string) {
 // and waits for the commit that gives it one.
 func (s *fixture) parkOutcome(r queue.Ref) (*waiter, *queue.Outcome) {
 	s.Helper()
-	out, before := new(queue.Outcome), s.revision()
+	out := new(queue.Outcome)
+	before := s.revision()
 	p := s.park("WaitOutcome", func(ctx context.Context) (_ queue.Status, err error) {
 		*out, err = s.Store.WaitOutcome(ctx, r)
 		return queue.Status{}, err

@@ -186,7 +186,9 @@ func periodicClockChanges(s *fixture) {
 		sunday := c.from.AddDate(0, 0, (7-int(c.from.Weekday()))%7)
 		s.Advance(sunday.Sub(s.Now()))
 		p := every(0)
-		p.Cron, p.Zone, p.KeepAll = c.cron, "America/New_York", true
+		p.Cron = c.cron
+		p.Zone = "America/New_York"
+		p.KeepAll = true
 		s.sameTime("first tick", s.setPeriodic(p), sunday.Add(c.first))
 		s.fires(c.first, 1)
 		s.fires(2*time.Hour, 0)

@@ -34,7 +34,8 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 	}
 	s.puts(desk, "i") // whose ID is in flight
 	s.load(desk, "i")
-	held, named := s.load(desk, "r").Receipt, s.load(desk, "n").Receipt
+	held := s.load(desk, "r").Receipt
+	named := s.load(desk, "n").Receipt
 	s.configure(spool, queue.Settings{Retention: minute, Rate: 1, Per: minute})
 	s.flow(node(desk, "parent", with(node(desk, "done"), unique("done", 0)), node(desk, "cancelled")))
 	child := s.load(desk, "done").Receipt
@@ -156,7 +157,8 @@ func (s *fixture) refusedAt(i int, want error, changes ...queue.Change) {
 	if !errors.As(err, &refused) || len(out) > 0 {
 		s.Fatalf("got %v, %v, want a *queue.UpdateError", out, err)
 	}
-	if s.is(err, want); refused.Index != i || refused.Err == nil {
+	s.is(err, want)
+	if refused.Index != i || refused.Err == nil {
 		s.Fatalf("got %+v, want index %d", refused, i)
 	}
 	s.unchanged(before)

@@ -87,7 +87,9 @@ func settleOther(s *fixture) {
 		s.loses(r, queue.ErrStale, 1, func() error { return c.call(r) })
 
 		r = d.Receipt
-		r.ID, r.Generation, r.Attempt = "pending", pending.Generation, 1
+		r.ID = "pending"
+		r.Generation = pending.Generation
+		r.Attempt = 1
 		s.loses(r, queue.ErrStale, 0, func() error { return c.call(r) })
 
 		for _, change := range []func(r *queue.Receipt){
@@ -112,7 +114,9 @@ func settlePayload(s *fixture) {
 	s.replacePayload(d.Receipt, " {\"v\" : 2} ")
 	after := s.entry(mail, "a")
 	equal(s, "payload", string(after.Payload), " {\"v\" : 2} ")
-	after.Payload, after.PayloadBytes, after.Location = before.Payload, before.PayloadBytes, before.Location
+	after.Payload = before.Payload
+	after.PayloadBytes = before.PayloadBytes
+	after.Location = before.Location
 	equal(s, "the rest of the entry", entryLine(after), entryLine(before))
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1})
 

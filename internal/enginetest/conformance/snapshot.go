@@ -64,7 +64,8 @@ func (s *fixture) list(name string, revision uint64) []queue.Entry {
 		if pending := e.State != queue.Processing; pending != (one.Blocker.Reason != "") {
 			s.Fatalf("%s/%s is %s, with the blocker %q", name, e.ID, e.State, one.Blocker)
 		}
-		e.Payload, one.Blocker = one.Payload, queue.Blocker{}
+		e.Payload = one.Payload
+		one.Blocker = queue.Blocker{}
 		if got, want := entryLine(one), entryLine(e); got != want {
 			s.Fatalf("Show and List differ\nshow: %s\nlist: %s", got, want)
 		}
@@ -108,7 +109,8 @@ func (s *fixture) pages(revision uint64, page func(queue.ListOptions) (queue.Pag
 			s.Fatalf("a page of revision %d, confirmed %v; want revision %d", p.Revision, p.Confirmed, revision)
 		}
 		es = append(es, p.Entries...)
-		if after = p.Next; after == "" {
+		after = p.Next
+		if after == "" {
 			return es
 		}
 	}
@@ -146,7 +148,8 @@ func entryLine(e queue.Entry) string {
 // unchanged checks that the store still matches a snapshot.
 func (s *fixture) unchanged(before snapshot) {
 	s.Helper()
-	was, now := before.lines(), s.snapshot().lines()
+	was := before.lines()
+	now := s.snapshot().lines()
 	if slices.Equal(was, now) {
 		return
 	}

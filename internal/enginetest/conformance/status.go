@@ -22,7 +22,8 @@ func statusUnknown(s *fixture) {
 	if q, ok := st.Queues["unknown"]; !ok || q != (queue.QueueStatus{}) || len(st.Queues) != 1 || !st.Complete() || !st.Confirmed {
 		s.Fatalf("got %+v", st)
 	}
-	if st = s.statusOf(); len(st.Queues) != 0 || !st.Complete() {
+	st = s.statusOf()
+	if len(st.Queues) != 0 || !st.Complete() {
 		s.Fatalf("got %+v for an empty store", st)
 	}
 }

@@ -59,7 +59,8 @@ func retryOptions(st Step) queue.RetryOptions {
 func update(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 	changes := make([]queue.Change, len(st.Changes))
 	for i, c := range st.Changes {
-		if changes[i], err = change(c); err != nil {
+		changes[i], err = change(c)
+		if err != nil {
 			return a, err
 		}
 	}
@@ -84,7 +85,8 @@ func change(st Step) (queue.Change, error) {
 	var r queue.Receipt
 	if st.Receipt != "" {
 		var err error
-		if r, err = queue.ParseReceipt(st.Receipt); err != nil {
+		r, err = queue.ParseReceipt(st.Receipt)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -136,7 +138,9 @@ func outcome(st Step, out queue.Applied) (a Result, err error) {
 		if err != nil || x.Queue != r.Queue || x.ID != r.ID || x.Attempt != r.Attempt {
 			return a, fmt.Errorf("a retry of %s returned %+v", st.Receipt, x)
 		}
-		a.Failed, a.Until, a.Cancelled = x.FailedName, millis(x.NotBefore), x.Cancelled
+		a.Failed = x.FailedName
+		a.Until = millis(x.NotBefore)
+		a.Cancelled = x.Cancelled
 	case Extend:
 		a.Until = millis(out.Deadline)
 	case Fail:

@@ -69,7 +69,8 @@ func commitsOf(calls []Operation) (out []Operation) {
 			c.call = i
 			out = append(out, Operation{Caller: op.Caller, Input: c, Call: op.Call, Return: op.Return})
 		}
-		st, got := op.Input.(Step), op.Output.(Result)
+		st := op.Input.(Step)
+		got := op.Output.(Result)
 		if periodic && st.claims() {
 			// If it has not happened, the claim's own commit fires what is due.
 			add(commit{step: Step{Op: FirePeriodic}, optional: true})

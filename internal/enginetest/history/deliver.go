@@ -142,7 +142,8 @@ func (m *Model) take(x *message, st Step, got Delivered) Delivered {
 	x.phase = leased
 	x.attempts++
 	x.notBefore = 0
-	x.deadline, x.holder = m.later(st.Lease), st.Holder
+	x.deadline = m.later(st.Lease)
+	x.holder = st.Holder
 	m.fence++
 	x.fence = m.fence
 	q.counters.Claimed++
@@ -174,7 +175,8 @@ func (m *Model) runNow(st Step) Result {
 	for _, x := range selected {
 		if !m.due(x) {
 			m.reach("run now: a delay ends")
-			x.notBefore, x.hurried = m.Now, true
+			x.notBefore = m.Now
+			x.hurried = true
 		}
 	}
 	return Result{}

@@ -50,8 +50,11 @@ func (m *Model) enqueueFlow(st Step, got *Result) Result {
 // the message that is in the way.
 func (m *Model) addTree(st Step, parent *message, position int, want, got *Result) (*message, error) {
 	x := m.newMessage(st, 0)
-	x.parent, x.parentID, x.position = parent.place, parent.id, position
-	x.children, x.optional = len(st.Children), st.Optional
+	x.parent = parent.place
+	x.parentID = parent.id
+	x.position = position
+	x.children = len(st.Children)
+	x.optional = st.Optional
 	x, kept, err := m.add(x, st.IfExists)
 	if err != nil {
 		return x, err
@@ -83,7 +86,8 @@ func (m *Model) newMessage(st Step, i int) *message {
 func (m *Model) accept(want *Result, x *message, kept bool, got *Result) {
 	reported := nth(got.Refs, len(want.Refs))
 	m.learn(x, reported.ID, reported.Generation)
-	want.Refs, want.Kept = append(want.Refs, x.ref()), append(want.Kept, kept)
+	want.Refs = append(want.Refs, x.ref())
+	want.Kept = append(want.Kept, kept)
 	if !kept {
 		want.Revision = m.observeRevision(got.Revision)
 	}
@@ -179,7 +183,8 @@ func (m *Model) replaceHolder(x, holder *message) error {
 		return queue.ErrDuplicate
 	default:
 		m.reach("unique: Replace takes the ID of a claimed holder")
-		x.content.Source, x.id = x.id, holder.id
+		x.content.Source = x.id
+		x.id = holder.id
 	}
 	return nil
 }
@@ -187,7 +192,9 @@ func (m *Model) replaceHolder(x, holder *message) error {
 // insert makes x the newest message of its queue.
 func (m *Model) insert(x *message) {
 	q := m.queue(x.queue)
-	x.seq, x.enqueuedAt, x.phase = q.next, m.Now, pending
+	x.seq = q.next
+	x.enqueuedAt = m.Now
+	x.phase = pending
 	q.next++
 	q.counters.Enqueued++
 	i, _ := slices.BinarySearchFunc(m.messages, x.place, (*message).compare)

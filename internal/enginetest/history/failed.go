@@ -45,7 +45,8 @@ func (m *Model) removeFailed(st Step) Result {
 // purge removes the failed message x, whose phase becomes how.
 func (m *Model) purge(x *message, how phase) {
 	m.queue(x.queue).counters.Purged++
-	x.phase, x.keyUntil = how, 0
+	x.phase = how
+	x.keyUntil = 0
 	m.remove(x)
 }
 
@@ -69,8 +70,11 @@ func (m *Model) reprocess(x *message, withoutChildren bool) error {
 	for _, child := range m.childrenOf(x) {
 		child.waived = child.waived || child.lostChild()
 	}
-	x.phase, x.uncounted, x.expiries = reprocessed, x.attempts, 0
-	x.ending, x.keyUntil = ending{}, 0
+	x.phase = reprocessed
+	x.uncounted = x.attempts
+	x.expiries = 0
+	x.ending = ending{}
+	x.keyUntil = 0
 	m.queue(x.queue).counters.Reprocessed++
 	m.reprocessParent(x)
 	return nil

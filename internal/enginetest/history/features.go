@@ -115,7 +115,9 @@ func (x Mix) ref(st *Step, rng *rand.Rand, k *Known) {
 		st.IDs = []string{pick(rng, x.IDs...)}
 		return
 	}
-	st.Queue, st.IDs, st.Gen = r.Queue, []string{r.ID}, pick(rng, "", r.Generation)
+	st.Queue = r.Queue
+	st.IDs = []string{r.ID}
+	st.Gen = pick(rng, "", r.Generation)
 }
 
 // messageOptions sets the optional fields of the messages of st.
@@ -140,13 +142,16 @@ func (x Mix) messageOptions(st *Step, rng *rand.Rand) {
 func (x Mix) flow(rng *rand.Rand, name, id string, depth int) Step {
 	st := Step{Op: EnqueueFlow, Queue: name}
 	x.messages(&st, rng, 1)
-	st.IDs, st.IfExists = []string{id}, queue.Refuse
+	st.IDs = []string{id}
+	st.IfExists = queue.Refuse
 	if depth == 0 {
 		st.IfExists = pick(rng, queue.Refuse, queue.Keep)
 	} else {
 		st.Optional = rng.IntN(4) == 0
 		if rng.IntN(8) > 0 { // mostly let the child be enqueued and run
-			st.Uniques, st.NotBefore, st.Delay = nil, 0, 0
+			st.Uniques = nil
+			st.NotBefore = 0
+			st.Delay = 0
 		}
 	}
 	if depth == 0 || depth == 1 && rng.IntN(3) == 0 {
@@ -164,7 +169,8 @@ func (x Mix) settings(st *Step, rng *rand.Rand) {
 	if x.has(Limits) {
 		st.Settings.Concurrency = pick(rng, 0, 0, 1, 2)
 		if rng.IntN(2) == 0 {
-			st.Settings.Rate, st.Settings.Per = pick(rng, 1, 1, 2, 3), pick(rng, x.period(), 2*x.period())
+			st.Settings.Rate = pick(rng, 1, 1, 2, 3)
+			st.Settings.Per = pick(rng, x.period(), 2*x.period())
 		}
 	}
 	st.Only = pick(rng, nil, nil, []queue.Setting{queue.RateSetting}, []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting})
@@ -180,7 +186,9 @@ func (x Mix) schedule(rng *rand.Rand) Schedule {
 		Schedule{Name: "p", Minutes: 1},
 		Schedule{Name: "s", SkipMissed: true, Minutes: 2}, Schedule{Name: "s", SkipMissed: true, Every: 25 * time.Second},
 	)
-	s.KeepAll, s.ID, s.Key = rng.IntN(3) == 0, pick(rng, "", "", pick(rng, x.IDs...)), pick(rng, x.Keys...)
+	s.KeepAll = rng.IntN(3) == 0
+	s.ID = pick(rng, "", "", pick(rng, x.IDs...))
+	s.Key = pick(rng, x.Keys...)
 	if x.has(Priorities) {
 		s.Priority = rng.IntN(2)
 	}

@@ -25,7 +25,8 @@ func (m *Model) configure(st Step) {
 		settings.Concurrency = st.Settings.Concurrency
 	}
 	if changes(queue.RateSetting) {
-		settings.Rate, settings.Per = st.Settings.Rate, st.Settings.Per
+		settings.Rate = st.Settings.Rate
+		settings.Per = st.Settings.Per
 	}
 	if settings.Rate == 0 {
 		m.claims = slices.DeleteFunc(m.claims, func(c claim) bool { return c.queue == st.Queue })

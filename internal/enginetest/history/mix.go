@@ -97,7 +97,8 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 	case Enqueue:
 		x.messages(&st, rng, 1+rng.IntN(5)/4*2)
 	case Claim:
-		st.N, st.Fair = 1+rng.IntN(3)/2, rng.IntN(2) == 0
+		st.N = 1 + rng.IntN(3)/2
+		st.Fair = rng.IntN(2) == 0
 		x.lease(&st, rng)
 	case Load:
 		st.IDs = []string{x.id(rng)}
@@ -111,7 +112,8 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 			st.Receipt = k.receipt(rng)
 		}
 		if st.Receipt == "" {
-			st.Queues, st.N = x.Queues, pick(rng, 0, 0, 1)
+			st.Queues = x.Queues
+			st.N = pick(rng, 0, 0, 1)
 		}
 	case Reprocess, Purge:
 		st.Queue = ""
@@ -124,11 +126,13 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 	case Namespace, ListFailed:
 		st.Space = pick(rng, "", otherNamespace)
 	case Status:
-		st.Queue, st.Queues = "", x.Queues
+		st.Queue = ""
+		st.Queues = x.Queues
 	case DeleteQueue:
 		return st, rng.IntN(3) == 0 // rarely, so that queues can fill
 	case List:
-		st.State, st.Key = pick(rng, "", queue.Ready, queue.Scheduled, queue.Blocked, queue.Processing), pick(rng, x.Keys...)
+		st.State = pick(rng, "", queue.Ready, queue.Scheduled, queue.Blocked, queue.Processing)
+		st.Key = pick(rng, x.Keys...)
 	case Peek:
 		st.N = 1 + rng.IntN(3)
 	case Show:
@@ -209,15 +213,18 @@ func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 			st.Version = rng.IntN(3)
 		}
 	case Release:
-		st.Delay, st.Unhandled = x.delay(rng), x.Features != 0 && rng.IntN(4) == 0
+		st.Delay = x.delay(rng)
+		st.Unhandled = x.Features != 0 && rng.IntN(4) == 0
 	case Retry:
-		st.Delay, st.Most = x.delay(rng), pick[uint64](rng, 0, 0, 1, 2)
+		st.Delay = x.delay(rng)
+		st.Most = pick[uint64](rng, 0, 0, 1, 2)
 		st.Cause = pick(rng, "", "injected error", "another")
 	case Extend:
 		x.lease(&st, rng)
 		st.Holder = ""
 	case Fail:
-		st.Cause, st.As = pick(rng, "", "never"), pick(rng, "", "", pick(rng, x.IDs...))
+		st.Cause = pick(rng, "", "never")
+		st.As = pick(rng, "", "", pick(rng, x.IDs...))
 	case ReplacePayload:
 		st.Version = 1 + rng.IntN(3)
 	}

@@ -142,8 +142,10 @@ func (m *Model) Clone() *Model {
 	for i, x := range m.messages {
 		c.messages[i] = new(*x)
 	}
-	c.schedules, c.claims = slices.Clone(m.schedules), slices.Clone(m.claims)
-	c.dead, c.gens = slices.Clip(m.dead), slices.Clip(m.gens)
+	c.schedules = slices.Clone(m.schedules)
+	c.claims = slices.Clone(m.claims)
+	c.dead = slices.Clip(m.dead)
+	c.gens = slices.Clip(m.gens)
 	return &c
 }
 

@@ -50,7 +50,9 @@ func (m *Model) endAlone(x *message, how phase) {
 	for _, earlier := range m.all(x.sameID) {
 		earlier.last = false
 	}
-	x.phase, x.endedAt, x.last = how, m.Now, true
+	x.phase = how
+	x.endedAt = m.Now
+	x.last = true
 	if how != failed {
 		m.remove(x)
 	}
@@ -139,13 +141,19 @@ func (m *Model) fate(x *message, reported Fate) Fate {
 	f := Fate{Ref: x.ref(), EndedAt: x.endedAt}
 	switch x.phase {
 	case completed:
-		f.State, f.Result = queue.Completed, x.result
+		f.State = queue.Completed
+		f.Result = x.result
 	case failed:
-		f.State, f.Error, f.Failed, f.Space = queue.Failed, x.lastError, x.failedName(), x.namespace
+		f.State = queue.Failed
+		f.Error = x.lastError
+		f.Failed = x.failedName()
+		f.Space = x.namespace
 	case purged:
-		f.State, f.Error = queue.Failed, x.lastError
+		f.State = queue.Failed
+		f.Error = x.lastError
 	case cancelled, cleared, replaced:
-		f.State, f.Error = queue.Cancelled, string(x.phase)
+		f.State = queue.Cancelled
+		f.Error = string(x.phase)
 	default:
 		f.State = m.state(x)
 	}

@@ -54,7 +54,8 @@ func refusedWith(err, refusal error) Result {
 func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 	var r queue.Receipt
 	if st.Receipt != "" {
-		if r, err = queue.ParseReceipt(st.Receipt); err != nil {
+		r, err = queue.ParseReceipt(st.Receipt)
+		if err != nil {
 			return a, err
 		}
 	}
@@ -71,7 +72,8 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 		a.Failed, err = s.Fail(ctx, r, queue.FailOptions{Cause: st.Cause, As: st.As})
 	case Claim, Ack, Release, Retry, Extend, EnqueueFlow, Cancel, RunNow:
 		var out queue.Applied
-		if out, err = single(ctx, s, st, r); err == nil {
+		out, err = single(ctx, s, st, r)
+		if err == nil {
 			a, err = outcome(st, out)
 		}
 	case ReplacePayload:
@@ -153,7 +155,8 @@ func periodicOf(st Step) queue.Periodic {
 		Message: queue.Message{ID: s.ID, Payload: Payload(s.Name, 0), Key: s.Key, Priority: s.Priority},
 	}
 	if s.Minutes != 0 {
-		p.Cron, p.Zone = fmt.Sprintf(cronFormat, s.Minutes), "UTC"
+		p.Cron = fmt.Sprintf(cronFormat, s.Minutes)
+		p.Zone = "UTC"
 	}
 	return p
 }
@@ -162,7 +165,8 @@ func periodicOf(st Step) queue.Periodic {
 // it was live, so that revision is ignored.
 func (a *Result) accept(es ...queue.Enqueued) {
 	for _, e := range es {
-		a.Refs, a.Kept = append(a.Refs, e.Ref()), append(a.Kept, e.Kept)
+		a.Refs = append(a.Refs, e.Ref())
+		a.Kept = append(a.Kept, e.Kept)
 		if !e.Kept {
 			a.Revision = e.Revision
 		}

@@ -18,17 +18,21 @@ func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 		if err == nil && !status.Confirmed {
 			err = fmt.Errorf("unconfirmed status: %+v", status)
 		}
-		a.Revision, a.Gauges, a.Complete = status.Revision, status.Queues, status.Complete()
+		a.Revision = status.Revision
+		a.Gauges = status.Queues
+		a.Complete = status.Complete()
 	case Cursor:
 		a.Cursor, err = s.Cursor(ctx, st.Queue)
 	case List:
 		var page queue.Page
 		page, err = s.List(ctx, st.Queue, queue.ListOptions{State: st.State, Key: st.Key, Limit: rules.MaxClaim})
-		a.Revision, entries = page.Revision, page.Entries
+		a.Revision = page.Revision
+		entries = page.Entries
 	case ListFailed:
 		var page queue.Page
 		page, err = s.ListFailed(ctx, queue.FailedFilter{Namespace: st.Space, Queue: st.Queue}, queue.ListOptions{Limit: rules.MaxClaim})
-		a.Revision, entries = page.Revision, page.Entries
+		a.Revision = page.Revision
+		entries = page.Entries
 	case Peek:
 		entries, err = s.Peek(ctx, st.Queue, st.N)
 	case Show:

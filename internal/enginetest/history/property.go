@@ -13,7 +13,8 @@ import (
 // that is nil. An error lists the calls made; the same seed repeats them. A mix
 // with features starts with the steps of [Mix.Prime].
 func CheckSequence(ctx context.Context, c Caller, seed uint64, n int, check func() error) error {
-	rng, model := rand.New(rand.NewPCG(seed, 0)), &Model{Now: Begin}
+	rng := rand.New(rand.NewPCG(seed, 0))
+	model := &Model{Now: Begin}
 	var known Known
 	compare := func(steps []Step) error {
 		for _, st := range steps {

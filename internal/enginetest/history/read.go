@@ -11,7 +11,9 @@ import (
 func (m *Model) read(st Step, got *Result) (want Result) {
 	switch st.Op {
 	case Status:
-		want.Revision, want.Gauges, want.Complete = m.observeRevision(got.Revision), map[string]queue.QueueStatus{}, true
+		want.Revision = m.observeRevision(got.Revision)
+		want.Gauges = map[string]queue.QueueStatus{}
+		want.Complete = true
 		for _, name := range st.Queues {
 			g := m.gauges(name)
 			want.Gauges[name] = g
@@ -23,9 +25,11 @@ func (m *Model) read(st Step, got *Result) (want Result) {
 		list := slices.DeleteFunc(m.live(st.Queue), func(x *message) bool {
 			return st.State != "" && m.state(x) != st.State || st.Key != "" && x.key != st.Key
 		})
-		want.Revision, want.Entries = m.observeRevision(got.Revision), m.entries(st, list, got)
+		want.Revision = m.observeRevision(got.Revision)
+		want.Entries = m.entries(st, list, got)
 	case ListFailed:
-		want.Revision, want.Entries = m.observeRevision(got.Revision), m.entries(st, m.listFailed(st, got), got)
+		want.Revision = m.observeRevision(got.Revision)
+		want.Entries = m.entries(st, m.listFailed(st, got), got)
 	case Peek:
 		next := m.ready(st.Queue, false)
 		want.Entries = m.entries(st, next[:min(st.N, len(next))], got)
@@ -118,15 +122,21 @@ func (m *Model) entry(x *message, got Entry) Entry {
 		s.Parent = x.parent.queue + " " + x.parentID
 	}
 	if x.phase == failed {
-		s.State, s.Failed, s.Space, s.FailedAt = queue.Failed, x.failedName(), x.namespace, x.endedAt
+		s.State = queue.Failed
+		s.Failed = x.failedName()
+		s.Space = x.namespace
+		s.FailedAt = x.endedAt
 		return s
 	}
 	s.State = m.state(x)
 	switch x.phase {
 	case pending:
 	case leased:
-		s.Receipt, s.Fence, s.Deadline = m.receipt(x, got.Receipt), x.fence, x.deadline
-		s.Overdue, s.Cancelling = x.deadline != 0 && m.past(x.deadline), x.cancelling
+		s.Receipt = m.receipt(x, got.Receipt)
+		s.Fence = x.fence
+		s.Deadline = x.deadline
+		s.Overdue = x.deadline != 0 && m.past(x.deadline)
+		s.Cancelling = x.cancelling
 	default:
 		s.Returned = string(x.phase)
 	}

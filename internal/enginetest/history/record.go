@@ -75,7 +75,8 @@ func (r *Record) Run(ctx context.Context, rng *rand.Rand, calls int, callers ...
 		wg.Go(func() {
 			<-start
 			for range calls {
-				if errs[i] = r.one(ctx, i, c, c.Mix.Step(own, &r.Known)); errs[i] != nil {
+				errs[i] = r.one(ctx, i, c, c.Mix.Step(own, &r.Known))
+				if errs[i] != nil {
 					return
 				}
 				runtime.Gosched() // interleave the callers even if calls are fast

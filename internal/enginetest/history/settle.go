@@ -51,7 +51,9 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		x.result = ackResult(st)
 		m.end(x, completed)
 	case Release:
-		x.phase, x.expiries, x.notBefore = released, counted, m.later(st.Delay)
+		x.phase = released
+		x.expiries = counted
+		x.notBefore = m.later(st.Delay)
 		if st.Unhandled {
 			x.phase = unhandled
 		}
@@ -64,7 +66,8 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 			want.Failed = m.fail(x, got.Failed)
 			return want
 		}
-		x.phase, x.notBefore = retried, m.later(st.Delay)
+		x.phase = retried
+		x.notBefore = m.later(st.Delay)
 		q.counters.Retried++
 		want.Until = x.notBefore
 	case Extend:
@@ -78,7 +81,9 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		if x.phase == reaped && slices.Contains(m.dead, x.holder) {
 			x.holder = ""
 		}
-		x.phase, x.expiries, x.deadline = leased, counted, m.later(st.Lease)
+		x.phase = leased
+		x.expiries = counted
+		x.deadline = m.later(st.Lease)
 		want.Until = x.deadline
 	case Fail:
 		name := cmp.Or(st.As, x.id)
@@ -86,7 +91,8 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 			return refused(queue.ErrFailedExists)
 		}
 		x.lastError = cmp.Or(st.Cause, x.lastError)
-		x.namespace, x.as = q.namespace, name
+		x.namespace = q.namespace
+		x.as = name
 		m.end(x, failed)
 		want.Failed = name
 	case ReplacePayload:

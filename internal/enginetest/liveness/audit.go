@@ -65,7 +65,8 @@ const recheckEvery = 10 * time.Minute
 
 // show returns the stored form of j. If j is not live, it tells the ledger why.
 func (s *sim) show(j *job) (e queue.Entry, live bool) {
-	ctx, store := context.Background(), s.observer.handle.Store
+	ctx := context.Background()
+	store := s.observer.handle.Store
 	entries, err := store.Show(ctx, j.ref.Queue, j.ref.ID)
 	if !errors.Is(err, queue.ErrNotFound) {
 		s.must(err)

@@ -59,12 +59,14 @@ const MinFreeBytes = 8 << 20
 // Run simulates the seeds from 1 to sample, or those that the flags select.
 // The test must not be parallel, because Run changes GOMAXPROCS.
 func Run(t *testing.T, engine Engine, sample uint64) {
-	first, count := uint64(1), sample
+	first := uint64(1)
+	count := sample
 	if testing.Short() || testrun.RaceDetector() {
 		count = max(sample/10, 1)
 	}
 	if *seedFlag != 0 {
-		first, count = *seedFlag, 1
+		first = *seedFlag
+		count = 1
 	}
 	count = cmp.Or(*seedsFlag, count)
 	defer useOneThread()()

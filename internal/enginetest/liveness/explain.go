@@ -100,7 +100,8 @@ func (s *sim) explainKind(j *job, b queue.Blocker) (time.Duration, string) {
 }
 
 func (s *sim) explainRate(j *job, b queue.Blocker) (time.Duration, string) {
-	window, now := s.limits.Per*17/16+time.Millisecond, s.clock.now()
+	window := s.limits.Per*17/16 + time.Millisecond
+	now := s.clock.now()
 	claims := 0
 	for _, at := range s.limitedClaims {
 		if now.Sub(at) <= window {

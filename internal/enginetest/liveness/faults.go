@@ -90,7 +90,8 @@ func (s *sim) restartWorker(r dice) {
 
 func (s *sim) stopWorker(r dice) {
 	defer s.risk()()
-	p, d := s.anyWorker(r), r.between(time.Second, 2*time.Minute)
+	p := s.anyWorker(r)
+	d := r.between(time.Second, 2*time.Minute)
 	s.note(aboutFaults, "stop %s for %v", p.name, d.Round(time.Second))
 	resume := p.stop()
 	s.sleep(d)

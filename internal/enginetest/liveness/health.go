@@ -33,7 +33,9 @@ func (e expectation) add(code string, name string, required bool) {
 func (s *sim) checkHealth() {
 	s.unlocked(synctest.Wait)
 	expected := s.expectedFindings()
-	began, revision, steps := time.Now(), s.revision(), s.observer.steps.Load()
+	began := time.Now()
+	revision := s.revision()
+	steps := s.observer.steps.Load()
 
 	ctx, cancel := context.WithTimeout(context.Background(), healthTimeout)
 	defer cancel()

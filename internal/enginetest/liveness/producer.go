@@ -54,7 +54,8 @@ func (p *producer) jobIn(name string) *job {
 func (p *producer) enqueuePlain() { p.enqueue(p.job()) }
 
 func (p *producer) enqueueKeyed() {
-	name, key := p.anyQueue(), pick(p.r, "k1", "k2")
+	name := p.anyQueue()
+	key := pick(p.r, "k1", "k2")
 	for range 1 + p.r.IntN(3) {
 		j := p.jobIn(name)
 		j.message.Key = key
@@ -173,7 +174,8 @@ func (p *producer) cancel(j *job) {
 	ref := j.ref
 	var outcome queue.Outcome
 	err := p.call(func(ctx context.Context, store queue.Store) (err error) {
-		if outcome, err = store.Outcome(ctx, ref); err != nil {
+		outcome, err = store.Outcome(ctx, ref)
+		if err != nil {
 			return err
 		}
 		_, err = store.Cancel(ctx, ref)

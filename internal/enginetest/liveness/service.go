@@ -31,7 +31,8 @@ func (s *sim) supervise(v *service) {
 	for !v.retired {
 		p := s.start(v.name)
 		ctx, terminate := context.WithCancel(p.ctx)
-		v.process, v.terminate = p, terminate
+		v.process = p
+		v.terminate = terminate
 		s.note(p.name, "starts on %v with %d slots; old: %t", v.queues, v.concurrency, v.old)
 		s.goroutines.Go(func() {
 			err := s.runWorker(ctx, v, p)

@@ -66,7 +66,8 @@ func StartSentinel(t testing.TB, o Options) *Group {
 	t.Helper()
 	primary := Start(t, o)
 	g := &Group{Nodes: append([]*Server{primary}, primary.StartReplicas(t, 2)...)}
-	o.sentinel, o.Config = true, nil
+	o.sentinel = true
+	o.Config = nil
 	if o.Password != "" {
 		o.Config = []string{fmt.Sprintf("sentinel auth-pass main %q", o.Password)}
 	}
@@ -89,7 +90,8 @@ func StartCluster(t testing.TB, o Options) *Group {
 	o.cluster = true
 	all := startNodes(t, 5, o, "cluster-node-timeout 1500", "cluster-replica-validity-factor 0",
 		"cluster-allow-replica-migration no", "repl-ping-replica-period 1")
-	g, primary := &Group{Nodes: all[:3:3], Voters: all[3:]}, all[0]
+	g := &Group{Nodes: all[:3:3], Voters: all[3:]}
+	primary := all[0]
 	primary.requireWaitAOF(t)
 	primary.Must(t, "CLUSTER", "ADDSLOTSRANGE", "2", "16383")
 	for slot, s := range g.Voters {
@@ -122,7 +124,8 @@ func (g *Group) URL(store string) string {
 	for _, s := range g.Voters {
 		addrs = append(addrs, s.Addr)
 	}
-	s, hosts := g.Nodes[0], strings.Join(addrs, ",")
+	s := g.Nodes[0]
+	hosts := strings.Join(addrs, ",")
 	if s.options.cluster {
 		return s.url("+cluster", hosts, store) + "&replicas=2"
 	}

@@ -91,7 +91,8 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, addr string) {
 		_, _ = io.Copy(writerFunc(func(b []byte) (int, error) {
 			if active.Load() == nil && bytes.Contains(b, []byte("EVALSHA")) {
 				f := p.next.Swap(nil)
-				if active.Store(f); f != nil && f.release != nil {
+				active.Store(f)
+				if f != nil && f.release != nil {
 					client.Close()
 					select {
 					case <-f.release:

@@ -84,11 +84,13 @@ func Start(t testing.TB, o Options) *Server {
 // Launch starts a server in the existing directory dir. The caller must Kill it.
 func Launch(dir string, o Options) (s *Server, err error) {
 	if o.Binary == "" {
-		if o.Binary, err = Binary(); err != nil {
+		o.Binary, err = Binary()
+		if err != nil {
 			return nil, err
 		}
 	}
-	if dir, err = filepath.Abs(dir); err != nil {
+	dir, err = filepath.Abs(dir)
+	if err != nil {
 		return nil, err
 	}
 	for range 5 { // the port may be taken
@@ -121,7 +123,8 @@ func (s *Server) configure() (err error) {
 		lines = append(lines, fmt.Sprintf("requirepass %q", o.Password))
 	}
 	if o.TLS {
-		if s.tls, err = writeCertificate(s.path("tls.pem")); err != nil {
+		s.tls, err = writeCertificate(s.path("tls.pem"))
+		if err != nil {
 			return err
 		}
 		lines = append(lines, "port 0", "tls-port "+s.port, "tls-replication yes", "tls-cluster yes",
@@ -145,13 +148,15 @@ func (s *Server) Restart() error {
 		return err
 	}
 	defer r.Close()
-	cmd.Dir, cmd.Stdin = s.dir, r
+	cmd.Dir = s.dir
+	cmd.Stdin = r
 	if err := cmd.Start(); err != nil {
 		w.Close()
 		return err
 	}
 	exited := make(chan struct{})
-	s.cmd, s.exited = cmd, exited
+	s.cmd = cmd
+	s.exited = exited
 	go func() {
 		_ = cmd.Wait()                 // tests kill servers, so the exit status means nothing
 		_, _ = io.WriteString(w, "\n") // stop the watchdog

@@ -60,15 +60,18 @@ func (r *Ring) Add(now time.Time, st queue.Status) {
 	defer r.mu.Unlock()
 	s := sample{at: now.Round(0), queues: map[string]point{}} // wall time, which includes a suspend
 	if n := len(r.samples); n > 0 {
-		switch s.elapsed = s.at.Sub(r.samples[n-1].at); {
+		s.elapsed = s.at.Sub(r.samples[n-1].at)
+		switch {
 		case s.elapsed < 0: // the clock was set back
-			r.samples, s.elapsed = nil, 0
+			r.samples = nil
+			s.elapsed = 0
 		case s.elapsed.Round(time.Second) < r.Step:
 			return
 		}
 	}
 	var sum point
-	points, weight := map[string]point{}, map[string]uint64{}
+	points := map[string]point{}
+	weight := map[string]uint64{}
 	for name, q := range st.Queues {
 		points[name] = measure(q, r.previous.Queues[name].Counters)
 		for i, n := range points[name] {
@@ -86,7 +89,8 @@ func (r *Ring) Add(now time.Time, st queue.Status) {
 	if len(r.samples) == maxSamples {
 		r.samples = slices.Delete(r.samples, 0, 1)
 	}
-	r.samples, r.previous = append(r.samples, s), st
+	r.samples = append(r.samples, s)
+	r.previous = st
 }
 
 func measure(q queue.QueueStatus, old queue.Counters) point {

@@ -27,7 +27,8 @@ var (
 // selectStore locates the store for cmd and checks that its engine supports the
 // command and the flags.
 func selectStore(sess *session.Session, cmd *cobra.Command) error {
-	name, given := commandName(cmd), cmd.Flags().Changed
+	name := commandName(cmd)
+	given := cmd.Flags().Changed
 	switch {
 	case given("store") && sess.StoreFlag == "":
 		return clierr.Usagef("--store is empty")

@@ -42,7 +42,8 @@ func usageFromCobra(sess *session.Session, root *cobra.Command, err error) error
 		if len(begun) > 0 {
 			near = begun
 		}
-		if slices.Sort(near); len(near) > 0 {
+		slices.Sort(near)
+		if len(near) > 0 {
 			text += "; did you mean " + strings.Join(slices.Compact(near), " or ") + "?"
 		}
 		return clierr.UsageError(text)

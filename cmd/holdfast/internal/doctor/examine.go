@@ -87,7 +87,8 @@ func (m Machine) Examine(ctx context.Context, dir string) (report Report, err er
 	}
 	defer func() { err = errors.Join(err, e.root.Close()) }()
 	e.space, e.spaceErr = e.root.Space()
-	report.Filesystem, report.FreeBytes = e.space.Type, e.space.Free
+	report.Filesystem = e.space.Type
+	report.FreeBytes = e.space.Free
 	report.Mount, _ = e.Mount(report.CheckedDir) // the mount check reports the error
 	names, err := e.root.ReadDir()
 	if err != nil {
@@ -126,10 +127,12 @@ func (m Machine) Examine(ctx context.Context, dir string) (report Report, err er
 
 // openDir opens the directory to examine.
 func (e *checker) openDir(dir string) (err error) {
-	e.report.CheckedDir, e.report.Exists = dir, true
+	e.report.CheckedDir = dir
+	e.report.Exists = true
 	e.root, err = e.FS.OpenRoot(dir)
 	if errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir {
-		e.report.CheckedDir, e.report.Exists = filepath.Dir(dir), false
+		e.report.CheckedDir = filepath.Dir(dir)
+		e.report.Exists = false
 		e.root, err = e.FS.OpenRoot(e.report.CheckedDir)
 	}
 	return err

@@ -80,15 +80,19 @@ func (e *checker) owner() finding {
 	if err != nil {
 		return failed(err)
 	}
-	detail, severity := "only you can write to the directory", OK
+	detail := "only you can write to the directory"
+	severity := OK
 	switch perm := info.Mode.Perm(); {
 	case info.UID != e.UID:
-		detail, severity = fmt.Sprintf("the directory is owned by user %d, but you are user %d", info.UID, e.UID), Fail
+		detail = fmt.Sprintf("the directory is owned by user %d, but you are user %d", info.UID, e.UID)
+		severity = Fail
 	case perm&0o022 != 0:
-		detail, severity = fmt.Sprintf("the directory is writable by other users (mode %04o)", perm), Fail
+		detail = fmt.Sprintf("the directory is writable by other users (mode %04o)", perm)
+		severity = Fail
 	}
 	if severity == Fail && e.AllowUnsafeRoot {
-		detail, severity = detail+"; allowed by --allow-unsafe-root", Warning
+		detail += "; allowed by --allow-unsafe-root"
+		severity = Warning
 	}
 	return informational(detail).withSeverity(severity)
 }

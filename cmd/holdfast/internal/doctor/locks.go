@@ -55,10 +55,13 @@ func (e *checker) directoryLock() finding {
 func exclude(first, second fsguard.Locker, closeFirst func() error) finding {
 	try := func(l fsguard.Locker, mode fsguard.LockMode, want bool, wrong string) error {
 		got, err := l.TryLock(mode)
-		if err == nil && got != want {
-			err = lockError(wrong)
+		if err != nil {
+			return err
 		}
-		return err
+		if got != want {
+			return lockError(wrong)
+		}
+		return nil
 	}
 	for _, step := range []func() error{
 		func() error { return first.Lock(fsguard.Exclusive) },

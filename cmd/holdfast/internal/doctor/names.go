@@ -135,9 +135,10 @@ func (e *checker) renameOver() finding {
 // pair creates two files and returns the identity of the first.
 func (e *checker) pair(first, second string) (fsguard.Identity, error) {
 	id, err := e.create(first)
-	if err == nil && second != "" {
-		_, err = e.create(second)
+	if err != nil || second == "" {
+		return id, err
 	}
+	_, err = e.create(second)
 	return id, err
 }
 

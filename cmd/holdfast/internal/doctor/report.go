@@ -141,7 +141,10 @@ const freeSpaceRemedy = "free some disk space"
 // record stores a finding in the check. By default a required check is Fail if
 // it failed and a Warning if it was skipped. Other checks are OK.
 func (c *Check) record(f finding) {
-	c.Outcome, c.Errno, c.Detail, c.Severity = f.outcome, f.errno, f.detail, f.severity
+	c.Outcome = f.outcome
+	c.Errno = f.errno
+	c.Detail = f.detail
+	c.Severity = f.severity
 	switch {
 	case c.Severity != "":
 	case c.Required && (c.Outcome == Error || c.Outcome == Incorrect):

@@ -33,7 +33,8 @@ func isLeftover(name string) bool {
 // report.
 func (e *checker) makeScratch() error {
 	e.name = scratchPrefix + strings.ToLower(rand.Text())
-	if e.scratchErr = e.root.Mkdir(e.name); e.scratchErr != nil {
+	e.scratchErr = e.root.Mkdir(e.name)
+	if e.scratchErr != nil {
 		return nil
 	}
 	scratch, err := e.root.OpenDir(e.name)

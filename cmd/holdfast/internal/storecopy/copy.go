@@ -123,18 +123,25 @@ func Copy(ctx context.Context, from, to Store, o Options) (Report, error) {
 	if report.AlreadyCopied {
 		report.Totals, err = c.compareFinished(ctx)
 	}
-	if err == nil && found.Unconfirmed {
-		err = c.Recover(ctx)
-	}
-	if err != nil || report.AlreadyCopied {
+	if err != nil {
 		return report, err
 	}
-	if c.stored = found.Marker; c.stored != "" && !c.Restart {
+	if found.Unconfirmed {
+		if err := c.Recover(ctx); err != nil {
+			return report, err
+		}
+	}
+	if report.AlreadyCopied {
+		return report, nil
+	}
+	c.stored = found.Marker
+	if c.stored != "" && !c.Restart {
 		if err := json.Unmarshal([]byte(c.stored), &c.marker); err != nil {
 			return Report{}, fmt.Errorf("%w: its marker is unreadable: %v", ErrMismatch, err)
 		}
 	}
-	c.marker.Run, report.Resumed = rand.Text(), c.marker.Source != ""
+	c.marker.Run = rand.Text()
+	report.Resumed = c.marker.Source != ""
 	report.Totals, err = c.run(ctx)
 	return report, err
 }
@@ -143,9 +150,10 @@ func Copy(ctx context.Context, from, to Store, o Options) (Report, error) {
 // that was killed after its last commit leaves it so.
 func (c *copier) compareFinished(ctx context.Context) (Totals, error) {
 	want, err := c.scanSource(ctx)
-	if err == nil {
-		err = c.verify(ctx, want)
+	if err != nil {
+		return want.Totals, err
 	}
+	err = c.verify(ctx, want)
 	if errors.Is(err, ErrMismatch) {
 		err = fmt.Errorf("the destination is not a new, empty store: %w", queue.ErrNotEmpty)
 	}
@@ -178,10 +186,10 @@ func (c *copier) run(ctx context.Context) (Totals, error) {
 	for err == nil && !c.marker.Copied {
 		err = c.copyPage(ctx, want.messages())
 	}
-	if err == nil {
-		err = c.verify(ctx, want)
-	}
 	if err != nil {
+		return Totals{}, err
+	}
+	if err := c.verify(ctx, want); err != nil {
 		return Totals{}, err
 	}
 	return want.Totals, c.open(ctx) // the commit point
@@ -233,7 +241,8 @@ func (c *copier) copyPage(ctx context.Context, total int64) error {
 	for i, r := range page.Records {
 		page.Records[i].Value = core.Portable(r.Value)
 	}
-	c.marker.Cursor, c.marker.Copied = page.Next, page.Next == ""
+	c.marker.Cursor = page.Next
+	c.marker.Copied = page.Next == ""
 	c.marker.Messages += countMessages(page)
 	if err := c.commit(ctx, page.Records); err != nil {
 		return err

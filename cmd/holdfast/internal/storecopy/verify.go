@@ -31,7 +31,8 @@ type summary struct {
 }
 
 func (s *summary) add(r core.Record) {
-	portable, hash := core.Portable(r.Value), sha256.New()
+	portable := core.Portable(r.Value)
+	hash := sha256.New()
 	_ = json.NewEncoder(hash).Encode([]any{r.Key, portable}) // plain data
 	if q, ok := portable.(core.Queue); ok {
 		s.Queues++
@@ -57,7 +58,8 @@ type exportFunc func(ctx context.Context, after string, limit int) (core.Exporte
 
 func (c *copier) scan(ctx context.Context, export exportFunc, phase Phase, total int64) (s summary, err error) {
 	for page := (core.Exported{}); ; {
-		if page, err = export(ctx, page.Next, c.PageSize); err != nil {
+		page, err = export(ctx, page.Next, c.PageSize)
+		if err != nil {
 			return s, err
 		}
 		for _, r := range page.Records {
@@ -72,25 +74,32 @@ func (c *copier) scan(ctx context.Context, export exportFunc, phase Phase, total
 
 func (c *copier) scanSource(ctx context.Context) (summary, error) {
 	s, err := c.scan(ctx, c.readSource, Checking, 0)
-	if err == nil && s.counted != s.messages() {
-		err = SourceError{fmt.Errorf("the source has %d messages, but its queue counts add up to %d: %w", s.messages(), s.counted, queue.ErrCorrupt)}
+	if err != nil {
+		return s, err
 	}
-	return s, err
+	if s.counted != s.messages() {
+		return s, SourceError{fmt.Errorf("the source has %d messages, but its queue counts add up to %d: %w", s.messages(), s.counted, queue.ErrCorrupt)}
+	}
+	return s, nil
 }
 
 // verify reads the destination back, then checks that the source is unchanged.
 func (c *copier) verify(ctx context.Context, want summary) error {
 	got, err := c.scan(ctx, func(ctx context.Context, after string, limit int) (core.Exported, error) {
 		page, err := c.to.Export(ctx, after, limit)
-		if err == nil && page.Marker != c.stored {
-			err = core.ErrMarker
+		if err != nil {
+			return page, err
 		}
-		return page, err
+		if page.Marker != c.stored {
+			return page, core.ErrMarker
+		}
+		return page, nil
 	}, Verifying, want.messages())
 	if err != nil {
 		return err
 	}
-	if want.Released = 0; got != want {
+	want.Released = 0
+	if got != want {
 		return fmt.Errorf("%w: it has %d messages and digest %.8x, but the source has %d and %.8x",
 			ErrMismatch, got.messages(), got.digest, want.messages(), want.digest)
 	}

@@ -45,14 +45,17 @@ func (t tree) signal(sigs ...syscall.Signal) bool {
 func (t tree) members() []proc {
 	all := t.list()
 	var members []proc
-	pids, sessions := map[int]bool{t.root: true}, map[int]bool{t.root: true}
+	pids := map[int]bool{t.root: true}
+	sessions := map[int]bool{t.root: true}
 	for grew := true; grew; {
 		grew = false
 		for _, p := range all {
 			// An exiting process may show group 0 or -1, and kill gives 0 and
 			// -1 other meanings.
 			if p.group > 1 && p.session > 1 && !pids[p.pid] && (pids[p.parent] || sessions[p.session]) {
-				pids[p.pid], sessions[p.session], grew = true, true, true
+				pids[p.pid] = true
+				sessions[p.session] = true
+				grew = true
 				members = append(members, p)
 			}
 		}
@@ -69,7 +72,8 @@ func probeProcs() []proc {
 			continue
 		}
 		p := proc{pid: pid, session: session}
-		if p.group, err = unix.Getpgid(pid); err != nil {
+		p.group, err = unix.Getpgid(pid)
+		if err != nil {
 			continue
 		}
 		if isChild(pid) {

@@ -119,7 +119,8 @@ func audit(ctx context.Context, db *sql.DB, s *sqlite.Store, confirmed []string)
 // is not nil, it is called between the kills and returns the steps that it has
 // confirmed.
 func (d Driver) Kill(t *testing.T, meddle func(path string) []string) {
-	ctx, path := t.Context(), newPath(t)
+	ctx := t.Context()
+	path := newPath(t)
 	// The seed cannot replay the scheduling of processes, so it is not printed.
 	rng := mathrand.New(mathrand.NewPCG(mathrand.Uint64(), 0))
 	db := d.openDB(t, path)

@@ -45,7 +45,8 @@ func (o *Overlay) Get(key string) (record any, err error) {
 	if i, ok := o.changed[key]; ok {
 		return o.changes[i].New, nil
 	}
-	if record, _ = o.records.Get(key); record == nil {
+	record, _ = o.records.Get(key)
+	if record == nil {
 		_, err = o.cover(key, key+"\x00", 1)
 		record, _ = o.records.Get(key)
 	}
@@ -85,7 +86,8 @@ func (o *Overlay) Flush(wanted func(key string) bool) (changes []Change, err err
 			continue
 		}
 		if c.Old == (unread{}) {
-			if c.Old, err = (&Overlay{Source: o.Source}).Get(c.Key); err != nil {
+			c.Old, err = (&Overlay{Source: o.Source}).Get(c.Key)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -93,7 +95,8 @@ func (o *Overlay) Flush(wanted func(key string) bool) (changes []Change, err err
 	}
 	clear(o.changes)
 	clear(o.changed)
-	if o.changes = o.changes[:0]; cap(o.changes) > maxCached/4 {
+	o.changes = o.changes[:0]
+	if cap(o.changes) > maxCached/4 {
 		o.changes, o.changed = nil, nil // clearing a large map is slow
 	}
 	o.evict()
@@ -108,9 +111,11 @@ func (o *Overlay) Scan(from, to string, yield func(string, any) bool) error {
 			return err
 		}
 		// Seek again for every record, because yield may load or evict others.
-		key, record := end, any(nil)
+		key := end
+		record := any(nil)
 		o.records.Ascend(from, func(k string, r any) bool {
-			key, record = k, r
+			key = k
+			record = r
 			return false
 		})
 		switch {
@@ -182,7 +187,8 @@ func (o *Overlay) cover(from, to string, limit int) (end string, err error) {
 			break
 		}
 		o.loaded.Delete(first)
-		from, end = min(from, first), max(end, last)
+		from = min(from, first)
+		end = max(end, last)
 	}
 	o.loaded.Set(from, end)
 	return min(end, to), nil
@@ -191,7 +197,8 @@ func (o *Overlay) cover(from, to string, limit int) (end string, err error) {
 // rangeAtOrBefore returns the last loaded range that does not start after key.
 func (o *Overlay) rangeAtOrBefore(key string) (start, end string) {
 	o.loaded.Descend(key, func(s, e string) bool {
-		start, end = s, e
+		start = s
+		end = e
 		return false
 	})
 	return start, end

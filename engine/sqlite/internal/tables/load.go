@@ -72,7 +72,8 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 		key := row.key()
 		if key != last && record != nil {
 			add(last, record)
-			record, limit = nil, limit-1
+			record = nil
+			limit--
 		}
 		switch {
 		case key < max(from, last):
@@ -81,7 +82,8 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 			end = key
 			return false
 		default:
-			last, record = key, row.record(record)
+			last = key
+			record = row.record(record)
 			invalid = validate(key, record)
 		}
 		return invalid == nil

@@ -83,7 +83,8 @@ func primary(name string, t *table, fields ...field) keyRange {
 
 func newRange(name, source, value string, t *table, fields []field) keyRange {
 	r := keyRange{start: name + " ", end: name + "!", fields: fields, table: t, value: value}
-	key, marks := join(newIndexRow(&r).columns(nil)[:len(fields)], "", ", "), placeholders(len(fields))
+	key := join(newIndexRow(&r).columns(nil)[:len(fields)], "", ", ")
+	marks := placeholders(len(fields))
 	r.load = fmt.Sprintf("SELECT %s FROM %s (%s) >= (%s) ORDER BY %[3]s", join(r.newRow().columns(nil), "", ", "), source, key, marks)
 	r.count = fmt.Sprintf("SELECT count(*) FROM %s (%s) >= (%s) AND (%[2]s) < (%[3]s)", source, key, marks)
 	return r
@@ -126,7 +127,8 @@ func (r *keyRange) bound(key string) []any {
 			}
 			part = part[:n]
 		}
-		if values[i] = &part; f.integer {
+		values[i] = &part
+		if f.integer {
 			values[i] = new(f.parse(part))
 		}
 	}

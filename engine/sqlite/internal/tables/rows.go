@@ -80,7 +80,9 @@ type queueRow struct {
 }
 
 func (r *queueRow) columns(list []column) []column {
-	n, c, s := &r.Counts, &r.Counters, &r.Settings
+	n := &r.Counts
+	c := &r.Counters
+	s := &r.Settings
 	return append(list, []column{
 		{"name", &r.name}, {"ready", &n.Ready}, {"scheduled", &n.Scheduled}, {"blocked", &n.Blocked},
 		{"processing", &n.Processing}, {"failed", &n.Failed}, {"paused", &r.Paused}, {"cursor", &r.Cursor},
@@ -147,10 +149,12 @@ const never = math.MaxInt64 - 1
 func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
 	r := &liveRow{messageRow: newMessageRow(name, id, m)}
 	if m.Lease != nil {
-		r.lease, r.leaseEnd = *m.Lease, cmp.Or(m.Lease.BootDeadline, m.Lease.Deadline, never)
+		r.lease = *m.Lease
+		r.leaseEnd = cmp.Or(m.Lease.BootDeadline, m.Lease.Deadline, never)
 	}
 	if m.Meta != nil && m.Meta.Priority > 0 && m.State == queue.Ready {
-		r.prioritized, r.priorityRank = true, int64(rules.MaxPriority-m.Meta.Priority)
+		r.prioritized = true
+		r.priorityRank = int64(rules.MaxPriority - m.Meta.Priority)
 	}
 	switch {
 	case m.Key == "" || m.State == queue.Processing:
@@ -159,7 +163,8 @@ func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
 		m.Meta != nil && m.Meta.LiveChildren > 0 && m.Attempts == 0:
 		r.keyRank = 2
 	default:
-		r.keyRank, r.keyHead = 1, m.State == queue.Ready
+		r.keyRank = 1
+		r.keyHead = m.State == queue.Ready
 	}
 	return r
 }
@@ -180,7 +185,8 @@ func (r *liveRow) key() string { return "slot " + r.queue + " " + r.id }
 func (r *liveRow) record(earlier any) any {
 	m, valid := r.message()
 	if r.lease.Fence != 0 {
-		if m.Lease = new(r.lease); r.lease.BootID != "" && r.lease.Deadline != 0 {
+		m.Lease = new(r.lease)
+		if r.lease.BootID != "" && r.lease.Deadline != 0 {
 			m.Lease.BootDeadline = r.leaseEnd
 		}
 	}

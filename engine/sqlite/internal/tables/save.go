@@ -51,7 +51,8 @@ func (t *Tables) savePayloads(changes []overlay.Change) error {
 			if err != nil {
 				return err
 			}
-			p.Offset, p.Data = t.lastPayload, nil
+			p.Offset = t.lastPayload
+			p.Data = nil
 		}
 	}
 	for _, c := range changes {
@@ -82,7 +83,8 @@ func (t *Tables) saveRecord(c overlay.Change) error {
 	case c.Key < r.start:
 		return fmt.Errorf("the schema has no table for record %q", c.Key)
 	}
-	table, added := r.table, rowsOf(make([]row, 0, 2), c.Key, c.New)
+	table := r.table
+	added := rowsOf(make([]row, 0, 2), c.Key, c.New)
 	for _, old := range rowsOf(make([]row, 0, 2), c.Key, c.Old) {
 		t.old = old.columns(t.old[:0])
 		key := t.old[:table.keys]

@@ -92,12 +92,18 @@ type Header struct {
 // ReadHeader reads the header and checks the schema version.
 func ReadHeader(c Conn) (h Header, err error) {
 	var v, rows int64
-	err = c.Query("SELECT id, version, created, revision, fence, payloads, copying, writers FROM holdfast_store", nil,
-		[]any{&h.ID, &v, &h.created, &h.Revision, &h.Fence, &h.lastPayload, &h.copying, &h.Writers}, func() bool { rows++; return true })
-	if err == nil && rows != 1 {
-		err = corrupt("holdfast_store has %d rows", rows)
+	columns := []any{&h.ID, &v, &h.created, &h.Revision, &h.Fence, &h.lastPayload, &h.copying, &h.Writers}
+	err = c.Query("SELECT id, version, created, revision, fence, payloads, copying, writers FROM holdfast_store", nil, columns, func() bool {
+		rows++
+		return true
+	})
+	if err != nil {
+		return h, err
 	}
-	return h, cmp.Or(err, checkVersion(v))
+	if rows != 1 {
+		return h, corrupt("holdfast_store has %d rows", rows)
+	}
+	return h, checkVersion(v)
 }
 
 func corrupt(format string, args ...any) error {

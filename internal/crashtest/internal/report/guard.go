@@ -61,7 +61,8 @@ func (w *recordingTB) Cleanup(f func()) {
 // Guard runs body in a goroutine and returns its error, test failure, panic or
 // timeout.
 func Guard(t testing.TB, limit time.Duration, body func(t testing.TB) error) error {
-	w, done := &recordingTB{TB: t}, make(chan error, 1)
+	w := &recordingTB{TB: t}
+	done := make(chan error, 1)
 	go func() {
 		err := errors.New("ended by Fatal")
 		defer func() {

@@ -35,7 +35,8 @@ payload. To use a backup, run "holdfast restore".`,
   holdfast backup - | gzip > queue.tar.gz`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, to := cmd.Context(), args[0]
+			ctx := cmd.Context()
+			to := args[0]
 			if to == "-" && sess.IsTerminal(sess.Stdout) {
 				return clierr.Usagef("refusing to write a tar archive to a terminal; redirect stdout or give a directory")
 			}
@@ -71,12 +72,14 @@ func backupStream(ctx context.Context, sess *session.Session, s session.FileStor
 	if err == nil {
 		err = w.Flush()
 	}
-	what, advice := "cannot write to stdout", "check the destination's free space and try again"
+	what := "cannot write to stdout"
+	advice := "check the destination's free space and try again"
 	switch {
 	case out.err == nil:
 		return r, err
 	case errors.Is(out.err, syscall.EPIPE):
-		what, advice = "the reader closed the pipe", "check the receiving program and try again"
+		what = "the reader closed the pipe"
+		advice = "check the receiving program and try again"
 	}
 	return r, clierr.With(fmt.Errorf("the backup is incomplete: %s: %w", what, out.err), clierr.Details{External: true, Advice: advice})
 }

@@ -42,7 +42,8 @@ the default under Termux, because Android often kills processes.`,
 			if c.policy != "" && c.policy != string(holdfast.Stop) && c.policy != string(holdfast.AutoRecover) {
 				return clierr.Usagef("--on-dead-owner %q: must be stop or recover", c.policy)
 			}
-			ctx, create := cmd.Context(), c.createDatabase
+			ctx := cmd.Context()
+			create := c.createDatabase
 			if sess.IsFile() {
 				create = c.createDirectory
 			}
@@ -86,7 +87,9 @@ func (c *initCommand) print(s session.Store, verb string, line initLine) {
 		c.Printf("%s a store in %s\n", verb, display.Printable(c.Location()))
 		return
 	}
-	if line.Dir, line.Store = c.Dir, s.ID(); !c.IsFile() {
+	line.Dir = c.Dir
+	line.Store = s.ID()
+	if !c.IsFile() {
 		line.URL = c.Location()
 	}
 	c.PrintJSON(line)
@@ -94,14 +97,18 @@ func (c *initCommand) print(s session.Store, verb string, line initLine) {
 
 // createDirectory creates a file store.
 func (c *initCommand) createDirectory(ctx context.Context) error {
-	o, why := c.Options(), ""
+	o := c.Options()
+	why := ""
 	o.OnDeadOwner = cmp.Or(c.policy, holdfast.Stop)
 	if c.policy == "" && c.InTermux() {
-		o.OnDeadOwner, why = holdfast.AutoRecover, ", the default under Termux"
+		o.OnDeadOwner = holdfast.AutoRecover
+		why = ", the default under Termux"
 	}
-	create, verb := c.Engine.Create, "created"
+	create := c.Engine.Create
+	verb := "created"
 	if c.resume {
-		create, verb = c.Engine.Resume, "finished creating"
+		create = c.Engine.Resume
+		verb = "finished creating"
 	}
 	err := session.Use(ctx, create, c.Dir, o, func(s session.FileStore) error {
 		if slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, filepath.Ext(c.Dir)) {

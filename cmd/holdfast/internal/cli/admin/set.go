@@ -67,10 +67,11 @@ is right now and was ahead when the store was created, use --accept-clock.`,
 			if len(args) == 0 {
 				return sess.WithReadOnly(ctx, func(s session.Store) error {
 					set, err := s.(session.FileStore).Settings(ctx)
-					if err == nil {
-						printSettings(sess, set)
+					if err != nil {
+						return err
 					}
-					return err
+					printSettings(sess, set)
+					return nil
 				})
 			}
 			return sess.WithChange(ctx, func(s session.Store) error {

@@ -45,15 +45,19 @@ func setQueue(ctx context.Context, sess *session.Session, name string, args []st
 			return err
 		}
 		q, err := editQueue(st.Queues[name], args)
-		if err == nil && len(only) > 0 {
-			_, err = uncertain.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...))
-			ctx = context.WithoutCancel(ctx) // an interrupt must not leave it half done
-		}
-		if err == nil && len(only) < len(args) {
-			_, err = uncertain.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace))
-		}
 		if err != nil {
 			return err
+		}
+		if len(only) > 0 {
+			if _, err := uncertain.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...)); err != nil {
+				return err
+			}
+			ctx = context.WithoutCancel(ctx) // an interrupt must not leave it half done
+		}
+		if len(only) < len(args) {
+			if _, err := uncertain.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace)); err != nil {
+				return err
+			}
 		}
 		if len(args) > 0 {
 			sess.RecordChange("set", strings.Join(args, " ")+" of "+name)
@@ -102,7 +106,8 @@ func parseRate(text string) (n int, per time.Duration, ok bool) {
 }
 
 func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus) {
-	s, rate := q.Settings, "0"
+	s := q.Settings
+	rate := "0"
 	if sess.JSON {
 		sess.PrintJSON(struct {
 			Queue string `json:"queue"`

@@ -138,7 +138,8 @@ func verifyDatabase(ctx context.Context, sess *session.Session) error {
 			return err
 		}
 		st, err := s.Status(ctx, queue.StatusOptions{})
-		r.Revision, r.Confirmed = st.Revision, st.Confirmed
+		r.Revision = st.Revision
+		r.Confirmed = st.Confirmed
 		for _, q := range st.Queues {
 			r.Messages += q.Unacked()
 			r.Processing += q.Processing
@@ -149,7 +150,8 @@ func verifyDatabase(ctx context.Context, sess *session.Session) error {
 	})
 	switch {
 	case err == nil:
-		r.OK, r.Faults = true, []filestore.Fault{}
+		r.OK = true
+		r.Faults = []filestore.Fault{}
 	case errors.Is(err, queue.ErrDamaged):
 		r.Faults = []filestore.Fault{{Code: "payload", Reason: err.Error()}}
 	case errors.Is(err, queue.ErrCorrupt):

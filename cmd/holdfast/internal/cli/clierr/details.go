@@ -69,14 +69,20 @@ func DetailsOf(err error) Details {
 	if errors.As(err, &fe) {
 		f = fe.details
 		inner := DetailsOf(fe.err)
-		f.Queue, f.ID = cmp.Or(inner.Queue, f.Queue), cmp.Or(inner.ID, f.ID)
-		f.Receipt, f.FailedName = cmp.Or(inner.Receipt, f.Receipt), cmp.Or(inner.FailedName, f.FailedName)
+		f.Queue = cmp.Or(inner.Queue, f.Queue)
+		f.ID = cmp.Or(inner.ID, f.ID)
+		f.Receipt = cmp.Or(inner.Receipt, f.Receipt)
+		f.FailedName = cmp.Or(inner.FailedName, f.FailedName)
 		f.Namespace = cmp.Or(inner.Namespace, f.Namespace)
-		f.Run, f.Advice = cmp.Or(inner.Run, f.Run), cmp.Or(inner.Advice, f.Advice)
+		f.Run = cmp.Or(inner.Run, f.Run)
+		f.Advice = cmp.Or(inner.Advice, f.Advice)
 		f.External = f.External || inner.External
 		f.Path = cmp.Or(inner.Path, f.Path)
-		f.Ready, f.Processing, f.Blocked = max(f.Ready, inner.Ready), max(f.Processing, inner.Processing), max(f.Blocked, inner.Blocked)
-		f.Scheduled, f.Overdue = max(f.Scheduled, inner.Scheduled), max(f.Overdue, inner.Overdue)
+		f.Ready = max(f.Ready, inner.Ready)
+		f.Processing = max(f.Processing, inner.Processing)
+		f.Blocked = max(f.Blocked, inner.Blocked)
+		f.Scheduled = max(f.Scheduled, inner.Scheduled)
+		f.Overdue = max(f.Overdue, inner.Overdue)
 		f.Receipts = append(f.Receipts, inner.Receipts...)
 		if inner.Line != 0 {
 			f.Line = inner.Line
@@ -87,7 +93,8 @@ func DetailsOf(err error) Details {
 	}
 	var lost *queue.LostError
 	if errors.As(err, &lost) {
-		f.Queue, f.ID = lost.Queue, lost.ID
+		f.Queue = lost.Queue
+		f.ID = lost.ID
 	}
 	var importing *filestore.ImportingError
 	if errors.As(err, &importing) {
@@ -95,11 +102,16 @@ func DetailsOf(err error) Details {
 	}
 	var damaged *queue.DamagedError
 	if errors.As(err, &damaged) {
-		f.Queue, f.ID, f.FailedName = damaged.Queue, damaged.ID, damaged.FailedName
+		f.Queue = damaged.Queue
+		f.ID = damaged.ID
+		f.FailedName = damaged.FailedName
 	}
 	var flow *queue.FailedFlowError
 	if errors.As(err, &flow) {
-		f.Queue, f.ID, f.FailedName, f.Namespace = flow.Root.Queue, flow.Root.ID, flow.FailedName, flow.Namespace
+		f.Queue = flow.Root.Queue
+		f.ID = flow.Root.ID
+		f.FailedName = flow.FailedName
+		f.Namespace = flow.Namespace
 	}
 	return f
 }

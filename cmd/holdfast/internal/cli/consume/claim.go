@@ -58,7 +58,8 @@ fails and the exit code is 5; any printed receipts are still valid.`,
 					return err
 				}
 				if u != nil {
-					claimed.Deliveries, claimed.Damaged = u.Deliveries, u.Damaged
+					claimed.Deliveries = u.Deliveries
+					claimed.Damaged = u.Damaged
 				}
 				for _, d := range claimed.Deliveries {
 					printDelivery(sess, d, payload)

@@ -21,7 +21,8 @@ func explainIDs(ctx context.Context, sess *session.Session, s session.Store, arg
 	st, _ := s.Status(ctx, queue.StatusOptions{}) // on error, there is no hint
 	var queues []string
 	if _, ok := st.Queues[args[0]]; ok && len(args) > 1 {
-		queues, args = args[:1], args[1:]
+		queues = args[:1]
+		args = args[1:]
 	}
 	for _, id := range args {
 		err := clierr.With(clierr.Wrapf(queue.ErrInvalidReceipt, "%q is not one", id), clierr.Details{Queue: cmp.Or(queues...)})

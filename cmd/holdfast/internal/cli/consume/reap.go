@@ -122,7 +122,8 @@ type reapedLine struct {
 }
 
 func printReaped(sess *session.Session, r queue.Returned, receipt string) {
-	result, kept := resultOf(r, "reaped"), ""
+	result := resultOf(r, "reaped")
+	kept := ""
 	if r.FailedName != "" && r.FailedName != r.ID {
 		kept = " as " + r.FailedName
 	}

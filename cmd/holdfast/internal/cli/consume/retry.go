@@ -36,7 +36,8 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 			explicit := cmd.Flags().Changed("delay")
 			if explicit {
 				var err error
-				if o.Delay, err = flagval.ParseDelay(delay); err != nil {
+				o.Delay, err = flagval.ParseDelay(delay)
+				if err != nil {
 					return err
 				}
 			}

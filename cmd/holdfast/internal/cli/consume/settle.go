@@ -39,7 +39,9 @@ func resultOf(out queue.Returned, usual string) string {
 
 // printSettled prints the result for one receipt.
 func printSettled(sess *session.Session, r queue.Receipt, usual string, out queue.Returned) {
-	result, failedName, notBefore := resultOf(out, usual), out.FailedName, out.NotBefore
+	result := resultOf(out, usual)
+	failedName := out.FailedName
+	notBefore := out.NotBefore
 	sess.RecordChange(result, r.Queue+" "+r.ID)
 	switch {
 	case sess.JSON:

@@ -56,10 +56,12 @@ its flag.`,
 			if sess.StoreFlag != "" || sess.DirFlag != "" || from == "" && to == "" {
 				return clierr.Usagef("name the stores with --from and --to")
 			}
-			if c.from, err = c.parse("--from", from); err != nil {
+			c.from, err = c.parse("--from", from)
+			if err != nil {
 				return err
 			}
-			if c.to, err = c.parse("--to", to); err != nil {
+			c.to, err = c.parse("--to", to)
+			if err != nil {
 				return err
 			}
 			// Options has no read timeout: an unlocked read is not confirmed.
@@ -78,10 +80,12 @@ its flag.`,
 }
 
 func (c *command) parse(flag, text string) (u storeurl.URL, err error) {
-	if text = cmp.Or(text, c.Env("HOLDFAST_STORE")); text == "" {
+	text = cmp.Or(text, c.Env("HOLDFAST_STORE"))
+	if text == "" {
 		return u, clierr.Usagef("%s is required", flag)
 	}
-	if u, err = storeurl.Parse(text); err != nil {
+	u, err = storeurl.Parse(text)
+	if err != nil {
 		return u, fmt.Errorf("%s: %w", flag, err)
 	}
 	return u, nil
@@ -134,7 +138,8 @@ func (c *command) progress(phase storecopy.Phase, done, total int64) {
 	if phase == c.phase && c.Now().Sub(c.printed) < 2*time.Second {
 		return
 	}
-	c.phase, c.printed = phase, c.Now()
+	c.phase = phase
+	c.printed = c.Now()
 	if total == 0 {
 		c.Note("progress", "%s: %s so far", phase, display.Plural(done, "message"))
 	} else {

@@ -81,7 +81,8 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		filtered := b.match != "" || b.group != ""
-		named, queues := !filtered && !b.all, args
+		named := !filtered && !b.all
+		queues := args
 		if named {
 			queues = nil
 		}
@@ -132,7 +133,8 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 		case err != nil:
 			b.sess.Report(err)
 		case !seen[e.Ref()]:
-			e.Payload, seen[e.Ref()] = nil, true
+			e.Payload = nil
+			seen[e.Ref()] = true
 			entries = append(entries, e)
 		}
 	}
@@ -144,7 +146,10 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 }
 
 func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Target) (err error) {
-	done, gone, parents, total := 0, 0, 0, len(targets)
+	done := 0
+	gone := 0
+	parents := 0
+	total := len(targets)
 	for len(targets) > 0 && err == nil {
 		targets, err = b.action.Step(ctx, s, targets, func(t triage.Target, refusal error) {
 			switch {

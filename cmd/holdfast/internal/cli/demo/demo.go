@@ -210,7 +210,8 @@ func (d *demo) verify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.result.Revision, d.result.Faults = st.Revision, len(r.Faults)
+	d.result.Revision = st.Revision
+	d.result.Faults = len(r.Faults)
 	d.result.Completed = st.Queues[demoQueue].Counters.Completed
 	if !r.OK {
 		return fmt.Errorf("%w: verify found %s", clierr.ErrDemo, display.Plural(int64(len(r.Faults)), "fault"))

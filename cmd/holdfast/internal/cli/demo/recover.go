@@ -28,7 +28,8 @@ func (d *demo) recover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if d.result.Requeued = len(returned); len(returned) != 2 {
+	d.result.Requeued = len(returned)
+	if len(returned) != 2 {
 		return fmt.Errorf("%w: requeued %d messages of the dead workers, want 2", clierr.ErrDemo, len(returned))
 	}
 	d.narrate("The dead workers' messages, %s and %s, are ready again.", returned[0].ID, returned[1].ID)

@@ -73,7 +73,8 @@ func (w *demoWorker) run(ctx context.Context, sess *session.Session, s session.S
 		errs := make(chan error, len(claimed.Deliveries))
 		for _, d := range claimed.Deliveries {
 			show("claimed %s %d %s %s", d.Receipt.ID, d.Receipt.Attempt, hashOf(d.Payload), d.Receipt)
-			if w.seen++; w.seen == w.stallAt {
+			w.seen++
+			if w.seen == w.stallAt {
 				show("stalled %s", d.Receipt.ID)
 				return w.stall(ctx, s, d.Receipt)
 			}

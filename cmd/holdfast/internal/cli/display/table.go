@@ -88,7 +88,8 @@ func fitColumns(columns []Column, shown, need []int, width int) ([]int, []int) {
 	total := func() int {
 		sum := len(columnGap) * (len(shown) - 1)
 		for _, i := range shown {
-			if widths[i] = need[i]; columns[i].MinWidth > 0 && width > 0 {
+			widths[i] = need[i]
+			if columns[i].MinWidth > 0 && width > 0 {
 				widths[i] = min(need[i], columns[i].MinWidth)
 			}
 			sum += widths[i]

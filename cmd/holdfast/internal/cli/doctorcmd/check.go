@@ -50,7 +50,8 @@ func powerCheck(ctx context.Context, sess *session.Session, f doctorFlags) error
 		if err != nil {
 			return err
 		}
-		c.journal, c.result.Acknowledged = &record, record.acknowledged
+		c.journal = &record
+		c.result.Acknowledged = record.acknowledged
 	}
 	if err := c.find(ctx); err != nil {
 		return explainDirError(sess, err)
@@ -122,7 +123,8 @@ func (c *powerChecker) readStore(ctx context.Context) error {
 			return err
 		}
 		c.result.Recovered = r.Owner != nil
-		if cursor, err = s.Cursor(ctx, steps.Queue); err != nil {
+		cursor, err = s.Cursor(ctx, steps.Queue)
+		if err != nil {
 			return err
 		}
 		seen, err = steps.Read(ctx, s)

@@ -60,7 +60,8 @@ func parseOrigin(text string) (o powerOrigin, ok bool) {
 		return o, false
 	}
 	seed, err := strconv.ParseUint(words[2], 10, 64)
-	if o.boot = words[4]; o.boot == "unknown" {
+	o.boot = words[4]
+	if o.boot == "unknown" {
 		o.boot = ""
 	}
 	o.seed = seed
@@ -83,12 +84,14 @@ func newPowerJournal(sess *session.Session, fsys fsguard.FS, path, dir string, o
 		return nil, explainJournalError(sess, path, err)
 	}
 	j := &powerJournal{f}
-	err = j.note(fmt.Sprintf("%v\ndir %q", o, dir))
-	if err == nil {
-		err = syncDirectory(fsys, filepath.Dir(path))
+	discard := func(cause error) error {
+		return explainJournalError(sess, path, errors.Join(cause, f.Close(), os.Remove(path)))
 	}
-	if err != nil {
-		return nil, explainJournalError(sess, path, errors.Join(err, f.Close(), os.Remove(path)))
+	if err := j.note(fmt.Sprintf("%v\ndir %q", o, dir)); err != nil {
+		return nil, discard(err)
+	}
+	if err := syncDirectory(fsys, filepath.Dir(path)); err != nil {
+		return nil, discard(err)
 	}
 	return j, nil
 }
@@ -200,10 +203,12 @@ func readPowerJournal(sess *session.Session, path string) (r powerRecord, err er
 	if !ok {
 		return r, clierr.With(fmt.Errorf("%s was not written by a power test: %w", path, clierr.ErrJournal), clierr.Details{Path: path, Run: sess.Suggest("ls -l %s", path)})
 	}
-	r.path, r.origin = path, origin
+	r.path = path
+	r.origin = origin
 	lines.Scan()
 	quoted, ok := strings.CutPrefix(lines.Text(), "dir ")
-	if r.dir, err = strconv.Unquote(quoted); err != nil || !ok {
+	r.dir, err = strconv.Unquote(quoted)
+	if err != nil || !ok {
 		return powerRecord{path: path, origin: origin}, nil
 	}
 	for lines.Scan() {

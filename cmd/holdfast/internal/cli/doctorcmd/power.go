@@ -162,7 +162,8 @@ func (p *powerTest) begin(ctx context.Context, fsys fsguard.FS, root, dir fsguar
 		return err
 	}
 	if p.path != "" {
-		if p.journal, err = newPowerJournal(p.sess, fsys, p.path, p.dir, p.origin); err != nil {
+		p.journal, err = newPowerJournal(p.sess, fsys, p.path, p.dir, p.origin)
+		if err != nil {
 			return err
 		}
 	}

@@ -77,9 +77,11 @@ func printCheck(sess *session.Session, c doctor.Check) {
 	case c.Severity == doctor.Warning:
 		mark = "WARN"
 	case c.Outcome == doctor.Skipped:
-		mark, summary = "skip", ": "+c.Detail
+		mark = "skip"
+		summary = ": " + c.Detail
 	case c.Outcome == doctor.Error, c.Outcome == doctor.Incorrect:
-		mark, summary = "n/a", ": "+resultText(c)+"; optional, used for "+c.Purpose
+		mark = "n/a"
+		summary = ": " + resultText(c) + "; optional, used for " + c.Purpose
 	case c.Name == "filesystem", c.Name == "free_space":
 		summary = ": " + c.Detail
 	}

@@ -87,14 +87,18 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 		if err != nil {
 			return err
 		}
-		l.ID, l.Revision, l.Confirmed, l.OnDeadOwner = s.ID(), st.Revision, st.Confirmed, set.OnDeadOwner
+		l.ID = s.ID()
+		l.Revision = st.Revision
+		l.Confirmed = st.Confirmed
+		l.OnDeadOwner = set.OnDeadOwner
 		for _, q := range st.Queues {
 			l.Pending += q.Pending
 			l.Processing += q.Processing
 			l.Failed += q.Failed
 		}
 		if !st.Confirmed && st.Owner != nil {
-			l.Severity, l.next = doctor.Warning, sess.Suggest("holdfast recover {store}")
+			l.Severity = doctor.Warning
+			l.next = sess.Suggest("holdfast recover {store}")
 		}
 		return nil
 	})

@@ -37,10 +37,12 @@ type powerResult struct {
 func (c *powerChecker) conclude() {
 	r := &c.result
 	if len(r.Reasons) > 0 {
-		r.Verdict, r.Next = powerFail, c.sess.Suggest("holdfast doctor {store}")
+		r.Verdict = powerFail
+		r.Next = c.sess.Suggest("holdfast doctor {store}")
 		return
 	}
-	r.OK, r.Verdict = true, powerPass
+	r.OK = true
+	r.Verdict = powerPass
 	r.Proven = append(r.Proven, fmt.Sprintf("the store is undamaged and matches step %d exactly", *r.Steps))
 	if r.Acknowledged == nil {
 		r.Verdict = powerConsistent
@@ -52,7 +54,8 @@ func (c *powerChecker) conclude() {
 	case r.Rebooted == nil:
 		r.NotProven = append(r.NotProven, "this system has no boot ID, so doctor cannot confirm that it rebooted")
 	case !*r.Rebooted:
-		r.OK, r.Verdict = false, powerNoCut
+		r.OK = false
+		r.Verdict = powerNoCut
 		r.NotProven = append(r.NotProven, "the system has not rebooted since prepare, so no power cut was tested")
 	default:
 		r.NotProven = append(r.NotProven, "doctor cannot tell a power cut from a clean reboot, which flushes all data")

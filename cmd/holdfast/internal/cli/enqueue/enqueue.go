@@ -102,11 +102,15 @@ func enqueueOne(ctx context.Context, sess *session.Session, args []string, f enq
 		return err
 	}
 	root := queue.Flow{Queue: args[0], Message: f.Message}
-	if root.Message.Payload, err = payloadOf(sess, args[1:], f.file); err == nil && f.flow {
-		root, err = decodeFlow(root.Message.Payload, args[0], f.Message)
-	}
+	root.Message.Payload, err = payloadOf(sess, args[1:], f.file)
 	if err != nil {
 		return err
+	}
+	if f.flow {
+		root, err = decodeFlow(root.Message.Payload, args[0], f.Message)
+		if err != nil {
+			return err
+		}
 	}
 	var done []queue.Enqueued
 	err = sess.WithChange(ctx, func(s session.Store) (err error) {

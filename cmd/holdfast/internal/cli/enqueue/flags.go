@@ -46,7 +46,8 @@ func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
 	if err := flagval.NotEmpty(flags, "id", "key", "kind", "unique", "if-exists"); err != nil {
 		return err
 	}
-	if f.IfExists, err = queue.ParseIfExists(cmp.Or(f.ifExists, "refuse")); err != nil {
+	f.IfExists, err = queue.ParseIfExists(cmp.Or(f.ifExists, "refuse"))
+	if err != nil {
 		return clierr.Usagef("--if-exists: %v", err)
 	}
 	if f.headers != nil {
@@ -71,7 +72,8 @@ func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
 	case set("delay"):
 		f.Delay, err = flagval.ParseDelay(f.delay)
 	case set("at"):
-		if f.NotBefore, err = time.Parse(time.RFC3339, f.at); err != nil {
+		f.NotBefore, err = time.Parse(time.RFC3339, f.at)
+		if err != nil {
 			return clierr.Usagef("--at %q: must be a time such as 2026-01-31T08:00:00Z or 2026-01-31T08:00:00+01:00", f.at)
 		}
 	}

@@ -126,7 +126,8 @@ func readLine(in *bufio.Reader, limit int) (text []byte, tooLong bool, err error
 			part = part[:len(part)-1]
 		}
 		if len(text)+len(part) > limit+1 { // one more for a carriage return
-			text, tooLong = nil, true
+			text = nil
+			tooLong = true
 		}
 		if !tooLong {
 			text = append(text, part...)
@@ -138,7 +139,8 @@ func readLine(in *bufio.Reader, limit int) (text []byte, tooLong bool, err error
 			text = text[:n-1]
 		}
 		if len(text) > limit {
-			text, tooLong = nil, true
+			text = nil
+			tooLong = true
 		}
 		return text, tooLong, err
 	}

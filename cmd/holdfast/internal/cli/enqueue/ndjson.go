@@ -131,7 +131,8 @@ func (f *stream) add(ctx context.Context, l line) error {
 	m.Payload = l.text
 	if f.envelope {
 		var err error
-		if m, err = decodeMessage(l.text, f.template); err != nil {
+		m, err = decodeMessage(l.text, f.template)
+		if err != nil {
 			f.refuse(l.number, err)
 			return nil
 		}
@@ -144,7 +145,9 @@ func (f *stream) add(ctx context.Context, l line) error {
 	if len(f.chunk) == 0 {
 		f.linger = f.sess.After(chunkLinger)
 	}
-	f.chunk, f.lines, f.bytes = append(f.chunk, m), append(f.lines, l.number), f.bytes+len(l.text)
+	f.chunk = append(f.chunk, m)
+	f.lines = append(f.lines, l.number)
+	f.bytes += len(l.text)
 	if len(f.chunk) == chunkMessages || f.bytes >= chunkBytes {
 		return f.flush(ctx)
 	}
@@ -222,14 +225,21 @@ func (f *stream) drop(batch *queue.BatchError) error {
 			f.refuse(lines[i], err)
 			continue
 		}
-		f.chunk, f.lines, f.bytes = append(f.chunk, m), append(f.lines, lines[i]), f.bytes+len(m.Payload)
+		f.chunk = append(f.chunk, m)
+		f.lines = append(f.lines, lines[i])
+		f.bytes += len(m.Payload)
 	}
 	return nil
 }
 
 // reset starts a new chunk. It does not reuse the slices, which may still be
 // referenced.
-func (f *stream) reset() { f.chunk, f.lines, f.bytes, f.linger = nil, nil, 0, nil }
+func (f *stream) reset() {
+	f.chunk = nil
+	f.lines = nil
+	f.bytes = 0
+	f.linger = nil
+}
 
 // progress updates or clears the progress line on a terminal.
 func (f *stream) progress(end bool) {

@@ -102,13 +102,16 @@ func explainError(sess *session.Session, c *options, err error) error {
 	case errors.Is(err, migrate.ErrMarker):
 		f.Run = sess.Suggest("ls -l %s", markerFiles(c.from, c.failed))
 	case marked:
-		f.Queue, f.Path = where.Queue, where.Dir
+		f.Queue = where.Queue
+		f.Path = where.Dir
 		err = explainMarker(sess, c, err, where, &f)
 	case errors.Is(err, migrate.ErrTaken):
 		err = explainTaken(sess, err, &f)
 	case errors.Is(err, migrate.ErrSwapped):
 		other := *c
-		other.from, other.failed, other.dryRun = c.failed, c.from, true
+		other.from = c.failed
+		other.failed = c.from
+		other.dryRun = true
 		f.Run = repeatCommand(sess, &other)
 	case errors.Is(err, migrate.ErrEmptySource):
 		f.Run = sess.Suggest("ls -la %s", c.from)
@@ -118,7 +121,8 @@ func explainError(sess *session.Session, c *options, err error) error {
 		f.Run = commandLine(sess, &options{queue: c.queue}, "--abandon")
 	case errors.Is(err, v1.ErrNoDirectory) && file != nil:
 		err = c.missingDirectory(file.File, err)
-		f.Path, f.Run = file.File, sess.Suggest("ls -la %s", filepath.Dir(file.File))
+		f.Path = file.File
+		f.Run = sess.Suggest("ls -la %s", filepath.Dir(file.File))
 	case errors.Is(err, v1.ErrHelperUnavailable):
 		other := *c
 		other.claimBy = "link"

@@ -188,11 +188,12 @@ func runImport(ctx context.Context, sess *session.Session, c *options) error {
 		switch {
 		case c.abandon:
 			rep, err := migrate.Abandon(ctx, st, o)
-			if err == nil {
-				sess.RecordChange("abandoned", "import "+rep.Token)
-				printAbandoned(sess, c, rep)
+			if err != nil {
+				return err
 			}
-			return err
+			sess.RecordChange("abandoned", "import "+rep.Token)
+			printAbandoned(sess, c, rep)
+			return nil
 		case c.remove:
 			if !c.yes && !sess.Confirm(fmt.Sprintf("remove the imported files from %s?", c.from)) {
 				return fmt.Errorf("nothing was removed from %s: %w", c.from, clierr.ErrDeclined)

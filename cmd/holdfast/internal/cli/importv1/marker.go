@@ -25,7 +25,8 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 		f.Advice = "omit --failed"
 	case errors.Is(err, migrate.ErrFailedTaken):
 		preview := *c
-		preview.failed, preview.dryRun = "", true
+		preview.failed = ""
+		preview.dryRun = true
 		f.Run = repeatCommand(sess, &preview)
 	case errors.Is(err, migrate.ErrOtherRole):
 		f.Advice = "pass the queue directory as --from and its failed directory as --failed"

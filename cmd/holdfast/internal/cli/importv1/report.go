@@ -89,7 +89,8 @@ func printImport(sess *session.Session, c *options, r migrate.Report) {
 	}
 	imported, left := "imported", "skipped"
 	if r.DryRun {
-		imported, left = "would import", "would skip"
+		imported = "would import"
+		left = "would skip"
 	}
 	sess.Printf("%s %s into %s: %d claimed, %d pending, %d failed; %d bytes\n", imported, display.Plural(int64(messages(r)), "message"), r.Queue,
 		r.Claimed, r.Pending, r.Failed, r.Bytes)
@@ -136,7 +137,8 @@ func importLineOf(r migrate.Report) importLine {
 func printSourceChanges(sess *session.Session, r migrate.Report) {
 	finished, removed := "finished", "removed"
 	if r.DryRun {
-		finished, removed = "would finish", "would remove"
+		finished = "would finish"
+		removed = "would remove"
 	}
 	if len(r.Recovered) > 0 {
 		sess.Printf("%s interrupted v1 operations on: %s\n", finished, strings.Join(r.Recovered, ", "))

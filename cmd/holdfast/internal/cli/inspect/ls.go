@@ -185,7 +185,9 @@ func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, row f
 	if f.limit < 0 {
 		return clierr.Usagef("--limit %d: must not be negative", f.limit)
 	}
-	left, marked, shown := f.limit, false, 0
+	left := f.limit
+	marked := false
+	shown := 0
 	o := queue.ListOptions{After: f.after, State: queue.State(f.state), Key: f.key}
 	for {
 		o.Limit = PageSize
@@ -204,7 +206,9 @@ func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, row f
 		if sess.Out.Flush() != nil {
 			return nil // cli.Run reports the write error
 		}
-		shown, left, o.After = shown+len(p.Entries), left-len(p.Entries), p.Next
+		shown += len(p.Entries)
+		left = left - len(p.Entries)
+		o.After = p.Next
 		if p.Next == "" {
 			if shown == 0 {
 				sess.Tip("no messages")

@@ -32,7 +32,8 @@ func (m *Matcher) Add(name string) {
 	switch {
 	case m.exact:
 	case name == m.Given:
-		m.matches, m.exact = []string{name}, true
+		m.matches = []string{name}
+		m.exact = true
 	case len(m.matches) > maxCandidates || slices.Contains(m.matches, name):
 	case strings.HasPrefix(name, m.Given) || strings.HasSuffix(name, m.Given):
 		m.matches = append(m.matches, name)
@@ -51,7 +52,8 @@ func (m *Matcher) Unique(what string) (string, error) {
 	shown := m.matches
 	more := ""
 	if len(shown) > maxCandidates {
-		shown, more = shown[:maxCandidates], " and more"
+		shown = shown[:maxCandidates]
+		more = " and more"
 	}
 	return "", fmt.Errorf("%s %q is %w %s%s", what, m.Given, clierr.ErrAmbiguous, strings.Join(shown, " "), more)
 }

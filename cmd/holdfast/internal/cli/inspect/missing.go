@@ -49,9 +49,11 @@ func Redirect(sess *session.Session, out queue.Outcome, err error) error {
 	case out.State != queue.Processing && running("ack", "fail"):
 		command = "load"
 	}
-	state, run := "is "+string(out.State), sess.Suggest("holdfast "+command+" %s %s {store}", q, id)
+	state := "is " + string(out.State)
+	run := sess.Suggest("holdfast "+command+" %s %s {store}", q, id)
 	if out.FailedName != "" {
-		state, run = "has failed", sess.Suggest("holdfast "+command+" %s --namespace %s {store}", out.FailedName, out.Namespace)
+		state = "has failed"
+		run = sess.Suggest("holdfast "+command+" %s --namespace %s {store}", out.FailedName, out.Namespace)
 		if out.FailedName != id {
 			state += " as " + out.FailedName
 		}

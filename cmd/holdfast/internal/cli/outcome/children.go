@@ -36,7 +36,8 @@ The list is available until the parent is completed, cancelled or purged.`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				ref.Queue, ref.ID = args[0], args[1]
+				ref.Queue = args[0]
+				ref.ID = args[1]
 			} else if r, err := queue.ParseReceipt(sess.Env("HOLDFAST_RECEIPT")); err == nil && len(args) == 0 && ref.Generation == "" {
 				ref = r.Ref()
 			} else {

@@ -55,7 +55,8 @@ example because a stalled writer holds a file store's lock.`,
   holdfast outcome reports march --result`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q.Queue, q.ID = args[0], args[1]
+			q.Queue = args[0]
+			q.ID = args[1]
 			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "generation"), validate.Ref(q.Ref)); err != nil {
 				return err
 			}
@@ -70,11 +71,14 @@ example because a stalled writer holds a file store's lock.`,
 func (q *Query) Report(ctx context.Context, sess *session.Session) error {
 	return sess.WithReadOnly(ctx, func(s session.Store) error {
 		out, err := s.Outcome(ctx, q.Ref)
-		if err == nil && out.State != queue.Unknown && !out.State.Live() {
-			out, err = confirm(ctx, sess, s, out)
-		}
 		if err != nil {
 			return err
+		}
+		if out.State != queue.Unknown && !out.State.Live() {
+			out, err = confirm(ctx, sess, s, out)
+			if err != nil {
+				return err
+			}
 		}
 		if out.State == queue.Unknown {
 			sess.WarnMisspelled(ctx, s, q.Queue)
@@ -92,7 +96,8 @@ func confirm(ctx context.Context, sess *session.Session, s session.Store, seen q
 	if readsAreDurable(sess) {
 		return seen, nil
 	}
-	ref, timeout := seen.Ref, sess.ConfirmTimeout
+	ref := seen.Ref
+	timeout := sess.ConfirmTimeout
 	if st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{ref.Queue}}); err == nil && !st.Confirmed {
 		timeout = sess.ReadLockTimeout
 	}
@@ -174,7 +179,8 @@ func (q *Query) print(sess *session.Session, out queue.Outcome) error {
 	case queue.Failed:
 		err = fmt.Errorf("%w: %s", clierr.ErrFailed, out.Error)
 	case queue.Cancelled:
-		if err = clierr.ErrCancelled; out.Error != string(queue.Cancelled) {
+		err = clierr.ErrCancelled
+		if out.Error != string(queue.Cancelled) {
 			err = fmt.Errorf("%w: %s", err, out.Error)
 		}
 	case queue.Unknown:

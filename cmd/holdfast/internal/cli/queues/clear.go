@@ -78,7 +78,8 @@ does not exist is not an error.`,
 		Example: `  holdfast delete-queue mail --yes`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, name := cmd.Context(), args[0]
+			ctx := cmd.Context()
+			name := args[0]
 			if err := rules.CheckQueue(name); err != nil {
 				return err
 			}

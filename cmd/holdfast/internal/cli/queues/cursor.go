@@ -25,20 +25,22 @@ how far it has read its source. Exits with 1 if the queue has no cursor.`,
   holdfast cursor updates --set 1042`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name, ctx := args[0], cmd.Context()
+			name := args[0]
+			ctx := cmd.Context()
 			if err := rules.CheckQueue(name); err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("set") {
 				return clierr.With(sess.WithReadOnly(ctx, func(s session.Store) error {
 					text, err := s.Cursor(ctx, name)
-					if err == nil && text == "" {
-						err = clierr.Nothingf("queue %s has no cursor", name)
+					if err != nil {
+						return err
 					}
-					if err == nil {
-						printCursor(sess, name, text)
+					if text == "" {
+						return clierr.Nothingf("queue %s has no cursor", name)
 					}
-					return err
+					printCursor(sess, name, text)
+					return nil
 				}), clierr.Details{Queue: name})
 			}
 			if err := rules.CheckCursor(text); err != nil {
@@ -46,10 +48,11 @@ how far it has read its source. Exits with 1 if the queue has no cursor.`,
 			}
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
 				_, err := uncertain.Apply(ctx, s, queue.CursorChange{Queue: name, Cursor: text})
-				if err == nil {
-					printCursorSet(sess, name, text)
+				if err != nil {
+					return err
 				}
-				return err
+				printCursorSet(sess, name, text)
+				return nil
 			}), clierr.Details{Queue: name})
 		},
 	}

@@ -54,24 +54,28 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 		if errors.Is(err, fs.ErrNotExist) {
 			text = k.Err.Error()
 		}
-		text, run = text+more, sess.NextCommand(k, f)
+		text += more
+		run = sess.NextCommand(k, f)
 	}
 	if advice := sess.advice(err, k, f); advice != "" {
-		text, run = text+"; "+advice, ""
+		text += "; " + advice
+		run = ""
 	}
 	return text, run
 }
 
 // Outage returns the health finding for a store that cannot be opened.
 func (sess *Session) Outage(err error) queue.Finding {
-	k, f := clierr.KindOf(err), clierr.DetailsOf(err)
+	k := clierr.KindOf(err)
+	f := clierr.DetailsOf(err)
 	text, run := sess.explain(err, k, f)
 	finding := queue.Finding{Code: diag.FindingUnavailable, Severity: queue.Outage}
 	advice := sess.advice(err, k, f)
 	finding.Detail = strings.TrimSuffix(text, "; "+advice)
 	finding.Remedy = cmp.Or(advice, "correct what the error names")
 	if k.Err == queue.ErrFull {
-		finding.Code, finding.Remedy = diag.FindingLowSpace, "free some space on the store's disk"
+		finding.Code = diag.FindingLowSpace
+		finding.Remedy = "free some space on the store's disk"
 	} else if run != "" {
 		finding.Remedy = "run " + sess.redact(run)
 	}

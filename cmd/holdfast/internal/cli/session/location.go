@@ -45,7 +45,9 @@ func (sess *Session) Locate() error {
 
 // Select makes u the store that commands open and errors refer to.
 func (sess *Session) Select(u storeurl.URL) {
-	if sess.URL, sess.Dir = u, ""; sess.IsFile() {
+	sess.URL = u
+	sess.Dir = ""
+	if sess.IsFile() {
 		sess.Dir = u.Path()
 	}
 }

@@ -50,7 +50,9 @@ func (sess *Session) EachOperand(ctx context.Context, verb string, ops []Operand
 		}
 	}()
 
-	done, refused, untried := 0, 0, 0
+	done := 0
+	refused := 0
+	untried := 0
 	for i := range ops {
 		r := <-results[i]
 		switch {
@@ -97,7 +99,8 @@ func GroupByKey(ops []Operand) [][]int {
 		g, ok := at[o.Key]
 		if !ok {
 			g = len(groups)
-			at[o.Key], groups = g, append(groups, nil)
+			at[o.Key] = g
+			groups = append(groups, nil)
 		}
 		groups[g] = append(groups[g], i)
 	}

@@ -57,7 +57,8 @@ func (sess *Session) limitBusy(waited time.Duration) error {
 // WarnUnconfirmed prints a warning if a read was not confirmed. With --json, the
 // caller's output must have a field for that instead.
 func (sess *Session) WarnUnconfirmed(ctx context.Context, confirmed bool, owner *holdfast.Owner) {
-	if sess.notedRead.Store(true); !confirmed && !sess.JSON {
+	sess.notedRead.Store(true)
+	if !confirmed && !sess.JSON {
 		sess.noteUnconfirmed(ctx, owner)
 	}
 }

@@ -30,9 +30,11 @@ func (sess *Session) redact(text string) string {
 		url := urlInArgument.FindString(arg)
 		quoted := strconv.Quote(url)
 		for _, form := range []string{url, quoted[1 : len(quoted)-1], path.Clean(url), strings.ReplaceAll(url, "'", `'\''`)} {
-			found, safe := longestPrefixIn(text, form), storeurl.Redact(form)
+			found := longestPrefixIn(text, form)
+			safe := storeurl.Redact(form)
 			if len(found) > len(echo) && len(found) >= min(len(form), minTruncated) && !strings.HasPrefix(safe, found) {
-				echo, replacement = found, safe
+				echo = found
+				replacement = safe
 			}
 		}
 	}

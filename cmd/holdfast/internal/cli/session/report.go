@@ -48,7 +48,8 @@ type stoppedLine struct {
 
 // Report flushes stdout, prints err to stderr and updates the exit code.
 func (sess *Session) Report(err error) {
-	k, f := clierr.KindOf(err), clierr.DetailsOf(err)
+	k := clierr.KindOf(err)
+	f := clierr.DetailsOf(err)
 	sess.ExitCode = clierr.Worse(sess.ExitCode, k.Exit)
 	sess.Flush() // cli.Run reports write errors
 	text, run := sess.explain(err, k, f)

@@ -26,7 +26,8 @@ import (
 func (sess *Session) Suggest(template string, values ...any) string {
 	var inOrder, options, operands []string
 	add := func(to *[]string, words ...string) {
-		inOrder, *to = append(inOrder, words...), append(*to, words...)
+		inOrder = append(inOrder, words...)
+		*to = append(*to, words...)
 	}
 	next := func() []string {
 		v := values[0]
@@ -65,9 +66,11 @@ func (sess *Session) Suggest(template string, values ...any) string {
 // Repeat suggests the running command again, with its flags and the given
 // operands. set lists the names and values of flags to change.
 func (sess *Session) Repeat(operands []string, set ...string) string {
-	template, values := sess.Command+" %s", []any{operands}
+	template := sess.Command + " %s"
+	values := []any{operands}
 	add := func(name string, value ...string) {
-		template, values = template+" --"+name+" %s", append(values, value)
+		template += " --" + name + " %s"
+		values = append(values, value)
 	}
 	skip := []string{"store", "dir", "allow-unsafe-root"}
 	for pair := range slices.Chunk(set, 2) {
@@ -90,10 +93,12 @@ func (sess *Session) Repeat(operands []string, set ...string) string {
 
 // StoreFlags returns the flags that select the store, without any password.
 func (sess *Session) StoreFlags() string {
-	flag, where := "--store ", display.ShellQuote(sess.Location())
+	flag := "--store "
+	where := display.ShellQuote(sess.Location())
 	switch raw := sess.URL.Raw(); {
 	case sess.IsFile() && (sess.DirFlag != "" || sess.StoreFlag+sess.Env("HOLDFAST_STORE") == ""):
-		flag, where = "--dir ", display.ShellQuote(cmp.Or(sess.Dir, "."))
+		flag = "--dir "
+		where = display.ShellQuote(cmp.Or(sess.Dir, "."))
 	case !sess.IsFile() && raw != sess.Location() && raw == sess.Env("HOLDFAST_STORE"):
 		where = `"$HOLDFAST_STORE"`
 	}

@@ -23,18 +23,19 @@ type Changes struct {
 // RecordChange records a committed change. Call it before printing the result.
 func (sess *Session) RecordChange(verb, what string) {
 	if sess.Unreported.Count == 0 {
-		sess.Unreported.verb, sess.Unreported.first = verb, what
+		sess.Unreported.verb = verb
+		sess.Unreported.first = what
 	}
 	sess.Unreported.Count++
 }
 
 // Flush flushes stdout and, on success, clears Unreported.
 func (sess *Session) Flush() error {
-	err := sess.Out.Flush()
-	if err == nil {
-		sess.Unreported = Changes{}
+	if err := sess.Out.Flush(); err != nil {
+		return err
 	}
-	return err
+	sess.Unreported = Changes{}
+	return nil
 }
 
 // WriteError wraps a stdout error with the changes that were not reported.

@@ -26,7 +26,8 @@ func RatesOf(before, now *Snapshot, name string) Rates {
 	if !known && !before.Status.Confirmed || seconds <= 0 {
 		return Rates{}
 	}
-	was, is := then.Counters, now.Status.Queues[name].Counters
+	was := then.Counters
+	is := now.Status.Queues[name].Counters
 	if decreased(was, is) {
 		return Rates{}
 	}

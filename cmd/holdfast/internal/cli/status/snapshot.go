@@ -41,7 +41,8 @@ func TakeSnapshot(ctx context.Context, sess *session.Session, queues []string, w
 	defer cancel()
 	v := &Snapshot{Oldest: map[string]time.Time{}}
 	err := sess.ReadWithin(ctx, session.DefaultReadLockTimeout, func(s session.Store) (err error) {
-		if v.Status, err = session.Inspect(ctx, s, filestore.InspectOptions{Queues: queues}); err != nil {
+		v.Status, err = session.Inspect(ctx, s, filestore.InspectOptions{Queues: queues})
+		if err != nil {
 			return err
 		}
 		return v.list(ctx, s, whole)

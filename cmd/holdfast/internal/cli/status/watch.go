@@ -75,7 +75,8 @@ func (w *watch) show(sess *session.Session, v *Snapshot) {
 	case !sess.JSON && isNew:
 		appendLines(sess, w.shown == nil, v, rates)
 	}
-	w.shown, w.rates = v, rates
+	w.shown = v
+	w.rates = rates
 }
 
 // isNew reports whether the status or rates have changed. It ignores ages.

@@ -41,7 +41,8 @@ func (m *model) press(msg tea.KeyPressMsg) tea.Cmd {
 		if key == "y" || key == "Y" {
 			return m.begin(d)
 		}
-		m.notice, m.noticeIsError = "nothing was changed", false
+		m.notice = "nothing was changed"
+		m.noticeIsError = false
 		return nil
 	case m.typing:
 		m.edit(key, msg.Text)
@@ -58,7 +59,8 @@ func (m *model) command(key string) tea.Cmd {
 	case "esc":
 		m.escape()
 	case "?":
-		m.help, m.detail = !m.help, false
+		m.help = !m.help
+		m.detail = false
 	case "tab", "right", "l":
 		m.showPage((m.page + 1) % pages)
 	case "shift+tab", "left", "h":
@@ -66,13 +68,16 @@ func (m *model) command(key string) tea.Cmd {
 	case "1", "2", "3":
 		m.showPage(int(key[0] - '1'))
 	case "/":
-		m.typing, m.help, m.detail = true, false, false
+		m.typing = true
+		m.help = false
+		m.detail = false
 	case "enter":
 		m.help = false
 		if rows := m.rows(); m.detail || len(rows) == 0 {
 			m.detail = false
 		} else {
-			m.detail, m.selected[m.page] = true, rows[m.cursor(rows)].key
+			m.detail = true
+			m.selected[m.page] = rows[m.cursor(rows)].key
 		}
 	case "up", "k":
 		m.move(-1)
@@ -98,7 +103,8 @@ func (m *model) quit() tea.Cmd {
 	if m.running == nil {
 		return tea.Quit
 	}
-	m.quitting, m.notice = true, ""
+	m.quitting = true
+	m.notice = ""
 	m.stop()
 	return nil
 }
@@ -110,13 +116,18 @@ func (m *model) escape() {
 	case m.running != nil:
 		m.stop()
 	case m.help || m.detail:
-		m.help, m.detail = false, false
+		m.help = false
+		m.detail = false
 	default:
 		m.filter = ""
 	}
 }
 
-func (m *model) showPage(page int) { m.page, m.help, m.detail = page, false, false }
+func (m *model) showPage(page int) {
+	m.page = page
+	m.help = false
+	m.detail = false
+}
 
 // move moves the cursor by a number of rows.
 func (m *model) move(by int) {
@@ -134,7 +145,8 @@ func (m *model) edit(key, text string) {
 	case "enter":
 		m.typing = false
 	case "esc":
-		m.typing, m.filter = false, ""
+		m.typing = false
+		m.filter = ""
 	case "backspace":
 		_, n := utf8.DecodeLastRuneInString(m.filter)
 		m.filter = m.filter[:len(m.filter)-n]

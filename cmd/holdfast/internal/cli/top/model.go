@@ -85,7 +85,8 @@ func newModel(ctx context.Context, store backend, dir string, st display.Style, 
 func (m *model) Init() tea.Cmd { return m.refresh() }
 
 func (m *model) refresh() tea.Cmd {
-	m.refreshing, m.stale = true, false
+	m.refreshing = true
+	m.stale = false
 	return func() tea.Msg {
 		v, err := m.store.refresh(m.ctx)
 		return refreshedMsg{v, err}
@@ -97,7 +98,8 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	switch msg := msg.(type) {
 	case tea.WindowSizeMsg:
 		if msg.Width > 0 && msg.Height > 0 {
-			m.width, m.height = msg.Width, msg.Height
+			m.width = msg.Width
+			m.height = msg.Height
 		}
 	case tickMsg:
 		if !m.refreshing {
@@ -115,9 +117,11 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 
 // onRefresh stores a new snapshot. After an error it keeps the previous one.
 func (m *model) onRefresh(msg refreshedMsg) tea.Cmd {
-	m.refreshing, m.refreshErr = false, msg.err
+	m.refreshing = false
+	m.refreshErr = msg.err
 	if msg.err == nil {
-		m.before, m.now = m.now, msg.v
+		m.before = m.now
+		m.now = msg.v
 		seen := map[queue.Receipt]time.Time{}
 		for _, e := range msg.v.Claims {
 			since, ok := m.seen[e.Receipt]
@@ -128,7 +132,9 @@ func (m *model) onRefresh(msg refreshedMsg) tea.Cmd {
 		}
 		m.seen = seen
 		if m.detail && !slices.ContainsFunc(m.rows(), m.isSelected) {
-			m.detail, m.notice, m.noticeIsError = false, "that row is no longer listed", false
+			m.detail = false
+			m.notice = "that row is no longer listed"
+			m.noticeIsError = false
 		}
 	}
 	if m.stale {
@@ -139,8 +145,10 @@ func (m *model) onRefresh(msg refreshedMsg) tea.Cmd {
 
 // onActionDone shows an action's result and starts a refresh.
 func (m *model) onActionDone(msg actionDoneMsg) tea.Cmd {
-	m.running, m.stop = nil, nil
-	m.notice, m.noticeIsError = msg.notice, msg.err != nil
+	m.running = nil
+	m.stop = nil
+	m.notice = msg.notice
+	m.noticeIsError = msg.err != nil
 	if msg.err != nil {
 		m.notice = msg.err.Error()
 	}
@@ -157,7 +165,9 @@ func (m *model) onActionDone(msg actionDoneMsg) tea.Cmd {
 // begin starts the change that was confirmed.
 func (m *model) begin(d action) tea.Cmd {
 	ctx, cancel := context.WithCancel(m.ctx)
-	m.running, m.stop, m.notice = &d, cancel, ""
+	m.running = &d
+	m.stop = cancel
+	m.notice = ""
 	return func() tea.Msg {
 		defer cancel()
 		notice, err := m.store.do(ctx, d)

@@ -43,7 +43,8 @@ func New(seed uint64) *State { return &State{Seed: seed} }
 // Clone returns an independent copy.
 func (s *State) Clone() *State {
 	c := *s
-	c.live, c.failed = slices.Clone(s.live), slices.Clone(s.failed)
+	c.live = slices.Clone(s.live)
+	c.failed = slices.Clone(s.failed)
 	return &c
 }
 
@@ -75,7 +76,8 @@ func (s *State) supersede(id string, body uint64) {
 func (s *State) claim(n int) (ids []string) {
 	for i := range s.live {
 		if m := &s.live[i]; !m.leased && len(ids) < n {
-			m.leased, m.returned = true, false
+			m.leased = true
+			m.returned = false
 			m.attempts++
 			s.counters.Claimed++
 			ids = append(ids, m.id)
@@ -98,14 +100,16 @@ func (s *State) ack(id string) {
 
 func (s *State) requeue(id string, uncounted uint64, cause string) {
 	m := &s.live[s.find(id)]
-	m.leased, m.returned = false, true
+	m.leased = false
+	m.returned = true
 	m.uncounted += uncounted
 	m.cause = cmp.Or(cause, m.cause)
 }
 
 func (s *State) fail(id, cause string) {
 	m := s.take(id)
-	m.leased, m.cause = false, cause
+	m.leased = false
+	m.cause = cause
 	s.counters.Failed++
 	at, _ := slices.BinarySearchFunc(s.failed, id, func(m message, id string) int { return cmp.Compare(m.id, id) })
 	s.failed = slices.Insert(s.failed, at, m)
@@ -115,7 +119,8 @@ func (s *State) fail(id, cause string) {
 // uncounted.
 func (s *State) reprocess(id string) {
 	m := s.purge(id)
-	m.returned, m.uncounted = true, m.attempts
+	m.returned = true
+	m.uncounted = m.attempts
 	s.counters.Reprocessed++
 	at, _ := slices.BinarySearchFunc(s.live, m.seq, func(m message, seq uint64) int { return cmp.Compare(m.seq, seq) })
 	s.live = slices.Insert(s.live, at, m)

@@ -62,9 +62,12 @@ func (s *State) next() step {
 		}
 	}
 	for at, i := r.IntN(sum), 0; ; i++ {
-		if k := kinds[i]; !k.is {
+		k := kinds[i]
+		if !k.is {
 			continue
-		} else if at -= k.weight; at < 0 {
+		}
+		at -= k.weight
+		if at < 0 {
 			return k.make(s, r)
 		}
 	}
@@ -123,7 +126,8 @@ func (s *State) Skip() {
 // Do performs the next step on the store, and advances the model if the result
 // is as predicted. After a store error the step may still have committed.
 func (s *State) Do(ctx context.Context, q queue.Store) error {
-	x, after := s.next(), s.Clone()
+	x := s.next()
+	after := s.Clone()
 	x.apply(after)
 	after.Steps++
 	if err := x.perform(ctx, q, after); err != nil {
