@@ -23,7 +23,7 @@ fuzz: ## run each fuzz target for FUZZTIME (30s)
 evidence: ## run the crash, fault and power-cut tests in full (needs root; see docs/internals/power-cuts.md)
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2/...
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
-	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|ExtremeArguments|Linearizable|Drain)$$' ./engine/memory ./engine/redis/internal/faults
+	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Conformance|Differential|ExtremeArguments|Linearizable|Drain)$$' ./engine/memory ./engine/redis ./engine/redis/internal/faults
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m ./engine/sqlite
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) -C engine/sqlite/drivers test -timeout 30m ./...
 	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full

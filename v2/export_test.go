@@ -16,7 +16,6 @@ import (
 const (
 	MaxStepEntries  = maxStepEntries
 	MaxCollectPause = maxCollectPause
-	SlowCommit      = slowCommit
 )
 
 var ErrMoved = errMoved

@@ -15,14 +15,6 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-const (
-	// lockPatience is how long Health watches a taken lock for progress.
-	lockPatience = 1500 * time.Millisecond
-
-	// slowCommit is how long a commit may take on a slow disk before it is stuck.
-	slowCommit = 5 * time.Second
-)
-
 // Health implements queue.Store. It adds the findings stuck_lock, needs_recovery
 // and low_space, and never recovers the store.
 //
@@ -106,7 +98,7 @@ func (c *healthCheck) load(ctx context.Context) (err error) {
 
 // addLock adds the findings about the transfer lock.
 func (c *healthCheck) addLock(ctx context.Context, report *core.Report) error {
-	state, err := disk.ProbeLock(ctx, c.handles, lockPatience)
+	state, err := disk.ProbeLock(ctx, c.handles, core.LockPatience)
 	if err != nil {
 		return err
 	}
@@ -150,7 +142,7 @@ func (c *healthCheck) stuckLock(state disk.LockState) (f queue.Finding, stuck bo
 		f.Detail = "a writer holds the lock and commits nothing"
 	default:
 		// A negative age means that the clock was set back, and proves nothing.
-		if age := c.store.now().Wall.Sub(owner.Since); age >= 0 && age < slowCommit {
+		if age := c.store.now().Wall.Sub(owner.Since); age >= 0 && age < core.SlowCommit {
 			f.Severity = queue.Warning
 		}
 		f.Since = owner.Since

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/diag"
@@ -40,7 +41,7 @@ func stopInCommit(args []string) error {
 func TestHealthOfStoppedProcess(t *testing.T) {
 	t.Parallel()
 	clock := &wakeClock{}
-	clock.set.Store(int64(holdfast.SlowCommit))
+	clock.set.Store(int64(core.SlowCommit))
 	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: clock}))
 	writer := reexec.Start(t, "stop in a commit", dir)
 	writer.Line(t)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/filestore"
@@ -56,7 +57,7 @@ func TestHealthNamesStoppedWriter(t *testing.T) {
 				stopped := enqueueLater(t.Context(), sc.slowWriter(t, func() { <-resume }), "a")
 				sc.parked(t, stopped)
 				blocked := enqueueLater(t.Context(), sc.Store, "b")
-				sc.pass(t, holdfast.SlowCommit, stopped, blocked)
+				sc.pass(t, core.SlowCommit, stopped, blocked)
 				sc.clock.set.Store(int64(step))
 				for _, s := range []*holdfast.Store{sc.Store, reader} {
 					h, err := s.Health(t.Context(), queue.HealthOptions{})

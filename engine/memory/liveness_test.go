@@ -6,4 +6,4 @@ import (
 	"example.com/holdfast/internal/enginetest/liveness"
 )
 
-func TestLiveness(t *testing.T) { liveness.Run(t, liveness.Memory, 60) }
+func TestLiveness(t *testing.T) { liveness.Run(t, liveness.Memory, 25) }

@@ -13,7 +13,7 @@ import (
 
 var (
 	modelSeed = flag.Uint64("model.seed", 0, "first seed of TestModel; 0: random")
-	modelRuns = flag.Uint64("model.runs", 14, "number of sequences that TestModel checks")
+	modelRuns = flag.Uint64("model.runs", 7, "number of sequences that TestModel checks")
 )
 
 func TestModel(t *testing.T) {

@@ -14,12 +14,7 @@ import (
 )
 
 const (
-	// lockPatience is how long Health watches a taken lock for progress.
-	lockPatience = 1500 * time.Millisecond
-	lockPoll     = 5 * time.Millisecond
-
-	// slowCommit is how long an fsync may take on a slow disk before it is stuck.
-	slowCommit = 5 * time.Second
+	lockPoll = 5 * time.Millisecond
 
 	// enqueueBytes is the growth that the smallest enqueue may need.
 	enqueueBytes = 32 << 10
@@ -62,10 +57,10 @@ func (r impatientReader) read(ctx context.Context, f func(*conn, *core.Tx) error
 	return r.db.readWith(ctx, whileBusyBriefly, func(l *loan) error { return r.db.view(l, f) })
 }
 
-// whileBusyBriefly calls f until it is not refused by a lock, for lockPatience.
+// whileBusyBriefly calls f until it is not refused by a lock, for core.LockPatience.
 // It counts the pauses, not the time, in case this process is suspended itself.
 func whileBusyBriefly(ctx context.Context, f func() error) error {
-	for left := lockPatience; ; left -= lockPoll {
+	for left := core.LockPatience; ; left -= lockPoll {
 		if ctx.Err() != nil {
 			return whyEnded(ctx)
 		}
@@ -93,7 +88,7 @@ func (db *database) addStuckLock(ctx context.Context, report *core.Report) error
 	}
 	severity := queue.Outage
 	// A negative age means that the clock was set back, and proves nothing.
-	if age := db.now().Wall.Sub(written); age >= 0 && age < slowCommit {
+	if age := db.now().Wall.Sub(written); age >= 0 && age < core.SlowCommit {
 		severity = queue.Warning
 	}
 	report.Add(queue.Finding{

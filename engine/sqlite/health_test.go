@@ -55,7 +55,7 @@ func TestHealthOfLockedDatabase(t *testing.T) {
 
 		clock.set(s.db.lastWrite())
 		wantHealth(t, s, "warning stuck_lock") // it may be a slow fsync
-		time.Sleep(slowCommit)
+		time.Sleep(core.SlowCommit)
 		start := time.Now()
 		wantHealth(t, s, "outage stuck_lock")
 		if took := time.Since(start); took > 2*time.Second {

@@ -7,9 +7,19 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
+)
+
+// Limits for the engines whose Health looks at a lock.
+const (
+	// LockPatience is how long Health watches a taken lock for progress.
+	LockPatience = 1500 * time.Millisecond
+
+	// SlowCommit is how long a commit may take on a slow disk before it is stuck.
+	SlowCommit = 5 * time.Second
 )
 
 // Supply describes a resource that a store can run out of: bytes or inodes.

@@ -13,14 +13,21 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
-// Sizes of one run of ExtremeArguments.
-const (
-	extremeCalls    = 800 // compared with the memory engine
-	concurrentCalls = 300 // made beside valid calls
-)
+// concurrentCalls is the number of extreme calls that are made beside valid ones.
+const concurrentCalls = 300
+
+// extremeCalls returns the number of calls that a run compares with the memory
+// engine.
+func extremeCalls() int {
+	if testrun.Exhaustive() {
+		return 800
+	}
+	return 300
+}
 
 // ExtremeArguments calls every method with zero and extreme arguments on a store
 // that is in use. Each call must succeed or return a documented error, as it does
@@ -34,7 +41,7 @@ func extremeArguments(t *testing.T, open Open, seed uint64) error {
 	want.store = memory.New(&memory.Options{Now: want.clock.Now})
 	got.store, _ = open(t, got.clock, seed)
 	got.reference = want
-	for n := range extremeCalls {
+	for n := range extremeCalls() {
 		if n%50 == 0 {
 			want.populate(n)
 			got.populate(n)
@@ -49,7 +56,7 @@ func extremeArguments(t *testing.T, open Open, seed uint64) error {
 // populate adds messages in every state, and leaves no tick due.
 func (p *program) populate(n int) {
 	p.large = false
-	p.extended = n >= extremeCalls/5
+	p.extended = n >= extremeCalls()/5
 	p.advance(time.Minute)
 	for range 10 {
 		_, method, args := p.change()

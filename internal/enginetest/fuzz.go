@@ -12,7 +12,7 @@ func FuzzArguments(f *testing.F, open Open) {
 	f.Fuzz(func(t *testing.T, input []byte) {
 		p := newProgram(t.Context(), 0)
 		p.store, _ = open(t, p.clock, 0)
-		p.populate(extremeCalls)
+		p.populate(extremeCalls())
 		source := &inputSource{input: input[:min(len(input), 1000)]}
 		p.Rand = rand.New(source)
 		for len(source.input) > 0 {

@@ -38,7 +38,8 @@ func Need(t *testing.T, programs ...string) {
 // InstallCommand builds holdfast and puts it on the PATH.
 func InstallCommand(t *testing.T) {
 	dir := t.TempDir()
-	Run(t, "go", "build", "-buildvcs=false", "-o", dir, "example.com/holdfast/cmd/holdfast")
+	// Unlike go build, go run keeps the linked program in the build cache.
+	Run(t, "go", "run", "-exec", "cp", "example.com/holdfast/cmd/holdfast", dir)
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 }
 

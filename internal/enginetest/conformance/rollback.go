@@ -131,9 +131,9 @@ var rollbackCases = []testCase{
 
 func rollbackAtAnyIndex(s *fixture) {
 	good, free := stage(s)
-	for _, c := range refusedChanges(free) {
+	for n, c := range refusedChanges(free) {
 		if !s.T.Run(c.name, func(t *testing.T) {
-			for _, i := range []int{0, 1, len(good) / 2, len(good)} {
+			for _, i := range sample([]int{0, 1, len(good) / 2, len(good)}, n, 4) {
 				s.in(t).refusedAt(i, c.want, slices.Insert(slices.Clone(good), i, c.change)...)
 			}
 		}) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -146,4 +147,16 @@ func yield() {
 	for range 100 {
 		runtime.Gosched()
 	}
+}
+
+// sample returns all values in an exhaustive run. Otherwise it returns one in
+// every step of them, and a different choice for each turn of the caller's loop.
+func sample[T any](all []T, turn, step int) (chosen []T) {
+	if testrun.Exhaustive() {
+		return all
+	}
+	for i := turn % step; i < len(all); i += step {
+		chosen = append(chosen, all[i])
+	}
+	return chosen
 }

@@ -76,7 +76,7 @@ func settleOther(s *fixture) {
 	s.take(mail, "b")
 	s.take(spool, "a")
 	pending := s.entry(mail, "pending")
-	for _, c := range s.settlements() {
+	for n, c := range s.settlements() {
 		s.Log(c.name)
 		r := d.Receipt
 		r.Store += "x"
@@ -92,13 +92,13 @@ func settleOther(s *fixture) {
 		r.Attempt = 1
 		s.loses(r, queue.ErrStale, 0, func() error { return c.call(r) })
 
-		for _, change := range []func(r *queue.Receipt){
+		for _, change := range sample([]func(r *queue.Receipt){
 			func(r *queue.Receipt) { r.ID = "b" },
 			func(r *queue.Receipt) { r.ID = "unknown" },
 			func(r *queue.Receipt) { r.Queue = spool },
 			func(r *queue.Receipt) { r.Queue = "unknown" },
 			func(r *queue.Receipt) { r.Generation = pending.Generation },
-		} {
+		}, n, 5) {
 			r := d.Receipt
 			change(&r)
 			s.loses(r, queue.ErrGone, 0, func() error { return c.call(r) })

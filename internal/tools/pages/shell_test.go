@@ -55,7 +55,8 @@ func runScript(t *testing.T, bin string, p page) error {
 
 func TestShellBlocks(t *testing.T) {
 	bin := t.TempDir()
-	check(t, runGo(t, "build", "-buildvcs=false", "-o", bin, "example.com/holdfast/cmd/holdfast"))
+	// Unlike go build, go run keeps the linked program in the build cache.
+	check(t, runGo(t, "run", "-exec", "cp", "example.com/holdfast/cmd/holdfast", bin))
 	for _, p := range readPages(t, ".") {
 		if slices.ContainsFunc(p.blocks, block.isScript) {
 			t.Run(p.name, func(t *testing.T) { check(t, runScript(t, bin, p)) })

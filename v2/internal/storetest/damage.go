@@ -63,6 +63,15 @@ func GoodStore(t *testing.T) string {
 func CopyOf(t *testing.T, store string) (dir string, at func(names ...string) string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "store")
+	CopyTo(t, store, dir)
+	return dir, func(names ...string) string {
+		return filepath.Join(append([]string{dir, disk.NamespaceDir}, names...)...)
+	}
+}
+
+// CopyTo copies an idle store to the new directory dir.
+func CopyTo(t testing.TB, store, dir string) {
+	t.Helper()
 	Must(t, filepath.WalkDir(store, func(path string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -77,11 +86,9 @@ func CopyOf(t *testing.T, store string) (dir string, at func(names ...string) st
 		}
 		return os.WriteFile(to, data, 0o600)
 	}))
-	return dir, func(names ...string) string {
-		return filepath.Join(append([]string{dir, disk.NamespaceDir}, names...)...)
-	}
 }
 
+// CopyStore copies an idle store to a temporary directory.
 func CopyStore(t *testing.T, store string) string {
 	dir, _ := CopyOf(t, store)
 	return dir

@@ -93,7 +93,7 @@ var generationToken = regexp.MustCompile(`[a-z2-7]{26}\.`)
 // message fields. It reads the records, because no call shows an expired note.
 func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 	add := func(key string, value any) {
-		if text := JsonOf(value); text != "null" {
+		if text := JSONOf(value); text != "null" {
 			lines = append(lines, generationToken.ReplaceAllString(key+" "+text+"\n", "GEN."))
 		}
 	}

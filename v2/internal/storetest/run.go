@@ -45,7 +45,7 @@ func Until(cond func() bool) {
 	}
 }
 
-func JsonOf(v any) string {
+func JSONOf(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {
 		panic(err)

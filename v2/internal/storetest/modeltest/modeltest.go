@@ -45,7 +45,7 @@ func MatchModel(t testing.TB, m *history.Model, s *holdfast.Store, queues []stri
 			return after, true
 		}
 	}
-	t.Fatalf("queues %v show\n%s\nand were\n%s\nwith the interrupted call %s", queues, storetest.JsonOf(results), m, storetest.JsonOf(open))
+	t.Fatalf("queues %v show\n%s\nand were\n%s\nwith the interrupted call %s", queues, storetest.JSONOf(results), m, storetest.JSONOf(open))
 	return nil, false
 }
 

@@ -246,7 +246,7 @@ func dieUncertain(args []string) error {
 		return fmt.Errorf("enqueue: %v", err)
 	}
 	u.Err = nil
-	fmt.Println(storetest.JsonOf(u))
+	fmt.Println(storetest.JSONOf(u))
 	faultfs.KillSelf()
 	return nil
 }

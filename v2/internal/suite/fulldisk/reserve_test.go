@@ -58,7 +58,8 @@ func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 func TestFailuresAndTheReserve(t *testing.T) {
 	t.Parallel()
 	storetest.SkipUnderRace(t)
-	for _, cause := range []string{strings.Repeat("c", 1024), strings.Repeat("\x1b", 1024)} {
+	plain, escaped := strings.Repeat("c", 1024), strings.Repeat("\x1b", 1024)
+	for _, cause := range storetest.SampleOf([]string{escaped, plain}) {
 		for _, before := range []int{0, 150} {
 			t.Run(fmt.Sprintf("%.1q after %d", cause, before), func(t *testing.T) {
 				d, s := storetest.OnSmallDisk(t, 250)

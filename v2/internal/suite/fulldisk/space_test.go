@@ -130,7 +130,7 @@ func sparseEntries(s *holdfast.Store) (string, error) {
 	processing, err1 := s.Show(ctx, "mail", "m000")
 	failed, err2 := s.LookupFailed(ctx, "m001", queue.FailedFilter{})
 	pending, err3 := s.Show(ctx, "mail", "m002")
-	text := storetest.JsonOf([]any{processing, failed, pending})
+	text := storetest.JSONOf([]any{processing, failed, pending})
 	return regexp.MustCompile(`"Location":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3)
 }
 
@@ -161,7 +161,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	}
 	o := explore.Options{MaxImages: 4, AfterCheck: -1}
 	if !testrun.Exhaustive() {
-		o.Every = 7
+		o.Every = 19
 	}
 	explore.Explore(t, explore.Scenario{
 		Name: "repack", Setup: c.Create,

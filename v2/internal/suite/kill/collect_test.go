@@ -36,7 +36,7 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 		id := fmt.Sprint("k", i)
 		step := history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}
 		when := []string{"before", "after"}[i%2]
-		p := reexec.Start(t, "die at", dir, when, fmt.Sprint(1+(i*7/2)%enqueueKillPoints), storetest.JsonOf(step))
+		p := reexec.Start(t, "die at", dir, when, fmt.Sprint(1+(i*7/2)%enqueueKillPoints), storetest.JSONOf(step))
 		lines, err := p.Rest()
 		switch {
 		case err == nil && len(lines) == 1:

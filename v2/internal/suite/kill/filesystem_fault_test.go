@@ -268,7 +268,7 @@ func (c baseImage) pass(t *testing.T, base *history.Model, next history.Step, at
 		a, err := linPerform(ctx, x.Store, next)
 		mustDo(t, err)
 		if want, ok := m.Apply(next, &a); !ok {
-			t.Errorf("retry: %s, want %s", storetest.JsonOf(a), storetest.JsonOf(want))
+			t.Errorf("retry: %s, want %s", storetest.JSONOf(a), storetest.JSONOf(want))
 		}
 	}
 	cut := x.d.Copy()
@@ -336,7 +336,7 @@ func newBaseImage(t *testing.T, k mount.Kind, template string) baseImage {
 	d := mount.NewWorkspace(t).Format(k)
 	if template != "" {
 		m := d.Mount()
-		placeStore(t, template, filepath.Join(m.Dir, "store"))
+		storetest.CopyTo(t, template, filepath.Join(m.Dir, "store"))
 		m.Unmount() // which syncs
 	}
 	return baseImage{d}

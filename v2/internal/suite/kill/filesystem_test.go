@@ -4,12 +4,8 @@ package kill
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/mount"
@@ -42,14 +38,6 @@ func killCasesNamed(names ...string) (steps []killCase) {
 	return steps
 }
 
-// placeStore copies an idle store to a new path.
-func placeStore(t testing.TB, from, to string) {
-	t.Helper()
-	if out, err := exec.CommandContext(t.Context(), "cp", "-a", from, to).CombinedOutput(); err != nil {
-		t.Fatalf("cp: %v\n%s", err, out)
-	}
-}
-
 // TestFilesystems runs the API and the kill test on each filesystem, including a
 // case-insensitive one.
 func TestFilesystems(t *testing.T) {
@@ -64,30 +52,7 @@ func TestFilesystems(t *testing.T) {
 			storetest.MustVerify(t, dir)
 		})
 		for _, f := range storetest.SampleOf(killCasesNamed("ack", "enqueue", "claim")) {
-			t.Run(f.name, func(t *testing.T) { killedOn(t, m.Dir, f) })
+			t.Run(f.name, func(t *testing.T) { killAtEveryOperation(t, f, m.Dir) })
 		}
 	})
-}
-
-// killedOn kills a process after each operation of f, using stores under dir.
-func killedOn(t *testing.T, dir string, f killCase) {
-	template, base, next := prepared(t, f)
-	for k := 1; ; k++ {
-		at := filepath.Join(dir, fmt.Sprintf("%s-%d", f.name, k))
-		placeStore(t, template, at)
-		p := reexec.Start(t, "die at", at, "after", fmt.Sprint(k), storetest.JsonOf(next))
-		lines, err := p.Rest()
-		died := reexec.KilledBy(err) == syscall.SIGKILL && len(lines) == 0
-		if !died && (err != nil || k < 8 || !slices.Equal(lines, []string{"answered"})) {
-			t.Fatalf("operation %d: %v, %q", k, err, lines)
-		}
-		if happened := checkAfterKill(t, base.Clone(), at, p.Cmd.Process.Pid, next); !died && !happened {
-			t.Error("an acknowledged call was lost")
-		}
-		if !died {
-			t.Logf("%d deaths", k-1)
-			return
-		}
-		mustDo(t, os.RemoveAll(at)) // the reserves would fill a small filesystem
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -35,7 +36,7 @@ import (
 func TestKillDetectsFaults(t *testing.T) {
 	reexec.MustFail(t, disk.StateFile, func() {
 		t.Setenv(storetest.FaultEnv, string(inject.NonAtomicRename))
-		killAtEveryOperation(t, killCases[0])
+		killAtEveryOperation(t, killCases[0], t.TempDir())
 	})
 }
 
@@ -116,7 +117,7 @@ func workUntilKilled(args []string) error {
 func note(name, what string, v any) {
 	storetest.StdoutMu.Lock()
 	defer storetest.StdoutMu.Unlock()
-	fmt.Fprintf(os.Stdout, "%s %s %s\n", name, what, storetest.JsonOf(v))
+	fmt.Fprintf(os.Stdout, "%s %s %s\n", name, what, storetest.JSONOf(v))
 }
 
 // After a random kill, acknowledged calls have taken effect exactly once and
@@ -207,38 +208,52 @@ func TestKillAtEveryOperation(t *testing.T) {
 		}
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			killAtEveryOperation(t, tt)
+			killAtEveryOperation(t, tt, t.TempDir())
 		})
 	}
 }
 
-func killAtEveryOperation(t *testing.T, tt killCase) {
+// killAtEveryOperation kills a process at each operation of tt in turn, each time
+// in a new store under parent.
+func killAtEveryOperation(t *testing.T, tt killCase, parent string) {
 	template, base, next := prepared(t, tt)
+	dir := filepath.Join(parent, "store")
 	for _, when := range tt.deaths() {
 		happened := false
-		for k := 1; ; k++ {
-			dir := storetest.CopyStore(t, template)
-			p := reexec.Start(t, "die at", dir, when, fmt.Sprint(k), storetest.JsonOf(next))
-			lines, err := p.Rest()
-			if err == nil { // the plan did not fire
-				if k < 8 || len(lines) != 1 {
-					t.Fatalf("%s: %d operations, result %q", next.Op, k-1, lines)
-				}
-				break
-			}
-			if reexec.KilledBy(err) != syscall.SIGKILL || len(lines) > 0 {
-				t.Fatalf("%s operation %d: %v, %q", when, k, err, lines)
-			}
+		for k, died := 1, true; died; k++ {
+			storetest.CopyTo(t, template, dir)
+			p := reexec.Start(t, "die at", dir, when, fmt.Sprint(k), storetest.JSONOf(next))
+			died = diedAt(t, p, k)
 			now := checkAfterKill(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
 			if happened && !now {
 				t.Errorf("%s operation %d: the change is missing, but it survived an earlier kill", when, k)
 			}
-			happened = now
+			if died {
+				happened = now
+			} else if !now && next.Op != "recover" {
+				t.Error("an acknowledged call was lost")
+			}
+			mustDo(t, os.RemoveAll(dir)) // the reserves would fill a small filesystem
 		}
 		if next.Op != "recover" && !happened {
 			t.Errorf("killed %s the last operation, but the change is missing", when)
 		}
 	}
+}
+
+// diedAt waits for a child that was told to kill itself at operation k. It
+// returns false if the child finished first.
+func diedAt(t *testing.T, p *reexec.Process, k int) bool {
+	t.Helper()
+	const fewestOperations = 7 // of any call
+	lines, err := p.Rest()
+	if err == nil && len(lines) == 1 && k > fewestOperations {
+		return false
+	}
+	if reexec.KilledBy(err) != syscall.SIGKILL || len(lines) > 0 {
+		t.Fatalf("%q, to die at operation %d: %v, %q", p.Cmd.Args[1:], k, err, lines)
+	}
+	return true
 }
 
 // killCase is a call that is killed at each of its operations.
@@ -340,7 +355,7 @@ func callAgain(t testing.TB, m *history.Model, s *holdfast.Store, next history.S
 	a, err := linPerform(t.Context(), s, next)
 	mustDo(t, err)
 	if want, ok := m.Apply(next, &a); !ok {
-		t.Errorf("the same call again: %s, want %s", storetest.JsonOf(a), storetest.JsonOf(want))
+		t.Errorf("the same call again: %s, want %s", storetest.JSONOf(a), storetest.JSONOf(want))
 	}
 	modeltest.MatchModel(t, m, s, killQueues, nil)
 }
@@ -402,7 +417,7 @@ func checkJournal(t testing.TB, m *history.Model, name string, lines []string, d
 			}
 			before := m.Clone()
 			if want, ok := m.Apply(*open, &a); !ok {
-				t.Fatalf("%s\nreturned %s\nwant %s\nof\n%s", storetest.JsonOf(open), word[2], storetest.JsonOf(want), before)
+				t.Fatalf("%s\nreturned %s\nwant %s\nof\n%s", storetest.JSONOf(open), word[2], storetest.JSONOf(want), before)
 			}
 			done[open.Op]++
 			returned++

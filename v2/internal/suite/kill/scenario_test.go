@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/explore"
@@ -204,14 +203,7 @@ func inReal(t *testing.T, c scenario.Scenario, dir string, fresh bool, work func
 // finished first.
 func diesIn(t *testing.T, what, dir string, k, step int) bool {
 	t.Helper()
-	lines, err := reexec.Start(t, "die in", what, dir, strconv.Itoa(k), strconv.Itoa(step)).Rest()
-	if err == nil && len(lines) == 1 && k > 8 {
-		return false
-	}
-	if reexec.KilledBy(err) != syscall.SIGKILL || len(lines) > 0 {
-		t.Fatalf("%s, to die after operation %d: %v, %q", what, k, err, lines)
-	}
-	return true
+	return diedAt(t, reexec.Start(t, "die in", what, dir, strconv.Itoa(k), strconv.Itoa(step)), k)
 }
 
 // dieIn takes a scenario name (or create or resume), a directory, the operation

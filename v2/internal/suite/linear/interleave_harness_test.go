@@ -260,7 +260,7 @@ func (c *interClient) do(st history.Step) history.Result {
 			c.recover()
 		case err != nil:
 			c.play.forget(call)
-			c.fail(fmt.Errorf("%s: %w", storetest.JsonOf(st), err))
+			c.fail(fmt.Errorf("%s: %w", storetest.JSONOf(st), err))
 			return a
 		default:
 			c.play.end(call, a, false)

@@ -53,7 +53,7 @@ func makeCalls(args []string) error {
 			}
 			storetest.StdoutMu.Lock()
 			defer storetest.StdoutMu.Unlock()
-			fmt.Println(storetest.JsonOf(c))
+			fmt.Println(storetest.JSONOf(c))
 		}()
 	}
 	return in.Err()
@@ -93,7 +93,7 @@ func (p *linProcess) caller(n int, mix history.Mix) history.Caller {
 	p.mu.Unlock()
 	return history.Caller{Mix: mix, Make: func(_ context.Context, st history.Step) (history.Result, error) {
 		p.mu.Lock()
-		_, err := fmt.Fprintln(p.In, storetest.JsonOf(linCall{Caller: n, Step: st}))
+		_, err := fmt.Fprintln(p.In, storetest.JSONOf(linCall{Caller: n, Step: st}))
 		p.mu.Unlock()
 		if err == nil {
 			select {

@@ -39,7 +39,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 				t.Fatalf("%+v: %v", st, err)
 			}
 			if want, ok := m.Apply(st, &a); !ok {
-				t.Fatalf("%s\nreturned %s\nwant %s", storetest.JsonOf(st), storetest.JsonOf(a), storetest.JsonOf(want))
+				t.Fatalf("%s\nreturned %s\nwant %s", storetest.JSONOf(st), storetest.JSONOf(a), storetest.JSONOf(want))
 			}
 			return a
 		}
