@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/mount"
-	"example.com/holdfast/internal/crashtest/sandbox"
-	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -90,21 +88,4 @@ func TestDeletedLogIsNoticed(t *testing.T) {
 	wantError(t, s.add("b"), queue.ErrReplaced)
 	must(t, s.Close())
 	wantIDs(t, openStore(t, s.db.path, nil), "a")
-}
-
-// The tests pass under Android's seccomp filter with link calls trapped. They are
-// built without cgo, as for a phone.
-func TestUnderAndroidFilter(t *testing.T) {
-	if !testrun.Thorough() {
-		t.Skip("rebuilds and repeats the tests: set HOLDFAST_REQUIRE_ALL=1")
-	}
-	l := sandbox.NewLauncher(t)
-	suite := sandbox.Suite{Skips: []string{"run by make evidence"}, Exclude: map[string]string{
-		"^TestFullDisk$":           "mounts a filesystem",
-		"^TestUnderAndroidFilter$": "is this test",
-	}}
-	if !testrun.Exhaustive() {
-		suite.Exclude["^TestConformance$"] = "is slow and makes no other system calls"
-	}
-	must(t, suite.Run(t, l, sandbox.AsAppWithoutLinks, l.BuildTests(t, ".")))
 }

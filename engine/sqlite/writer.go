@@ -72,7 +72,8 @@ func (w *writer) submit(ctx context.Context, c *call) error {
 func (w *writer) submitUntilServed(ctx context.Context, c *call, cost groupcommit.Cost) error {
 	var unserved error
 	err := w.db.whileBusy(ctx, func() error {
-		if unserved = w.batcher.Submit(ctx, c, cost); unserved != nil {
+		unserved = w.batcher.Submit(ctx, c, cost)
+		if unserved != nil {
 			return nil
 		}
 		return c.err
@@ -137,7 +138,9 @@ func (w *writer) begin(ctx context.Context) error {
 	}
 	c := newConn(tx)
 	c.prepare = func(query string) (*sql.Stmt, error) { return w.statements.get(tx, query) }
-	w.loan, w.tx, w.conn = l, tx, c
+	w.loan = l
+	w.tx = tx
+	w.conn = c
 	if err := takeWriteLock(c); err != nil {
 		w.rollback()
 		w.returnLoan()
@@ -162,7 +165,9 @@ func (w *writer) rollback() {
 
 func (w *writer) returnLoan() {
 	w.loan.release()
-	w.loan, w.tx, w.conn = nil, nil, nil
+	w.loan = nil
+	w.tx = nil
+	w.conn = nil
 }
 
 func (w *writer) Serve(batch []*call) {
@@ -185,7 +190,8 @@ func (w *writer) Serve(batch []*call) {
 	// Refusals are void too: they may depend on an earlier call of the batch.
 	full := errors.Is(err, queue.ErrFull)
 	for _, c := range batch {
-		c.err, c.retry = fromCore(err), full
+		c.err = fromCore(err)
+		c.retry = full
 	}
 	if full {
 		checkpointAndWait(w.loan, "RESTART")
@@ -200,7 +206,8 @@ func reportUncertain(batch []*call, u *queue.UncertainError) {
 		if c.err == nil && c.op.Uncertain != nil {
 			c.op.Uncertain(&own)
 		}
-		c.err, c.retry = &own, false
+		c.err = &own
+		c.retry = false
 	}
 }
 
@@ -211,7 +218,9 @@ func (w *writer) apply(batch []*call) error {
 		return err
 	}
 	w.tables = t
-	tx, force, enqueues := w.db.newTx(t), false, false
+	tx := w.db.newTx(t)
+	force := false
+	enqueues := false
 	for _, c := range batch {
 		c.err = fromCore(tx.Update(c.op.Apply))
 		if w.conn.failed != nil {

@@ -37,6 +37,7 @@ func (u *lockUsage) update() {
 	u.since = now
 	if period := now.Truncate(yieldPeriod); !period.Equal(u.period) {
 		u.mustYield = u.busy > yieldPeriod/2
-		u.period, u.busy = period, 0
+		u.period = period
+		u.busy = 0
 	}
 }

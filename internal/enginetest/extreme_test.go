@@ -60,7 +60,7 @@ func TestExtremeCallsCoverEveryChange(t *testing.T) {
 	}
 	p, seen := newProgram(t.Context(), 0), map[string]bool{}
 	p.store = memory.New(&memory.Options{Now: p.clock.Now})
-	p.populate(extremeCalls)
+	p.populate(extremeCalls())
 	for range 1000 {
 		seen[p.valid(reflect.TypeFor[queue.Change](), "").Elem().Type().Name()] = true
 	}

@@ -44,7 +44,8 @@ func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBat
 	ms := make([]queue.Message, len(in.Messages))
 	for i := range ms {
 		var err error
-		if ms[i], err = in.Messages[i].Value(); err != nil {
+		ms[i], err = in.Messages[i].Value()
+		if err != nil {
 			return enqueueBatchOut{}, &queue.BatchError{Refused: []queue.Refusal{{Index: i, Err: err}}}
 		}
 	}

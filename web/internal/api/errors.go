@@ -90,11 +90,18 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 	var open *queue.UncertainError
 	switch {
 	case errors.As(err, &open):
-		l.Uncertain, l.Revision, l.Enqueued = true, open.Revision, enqueuedLines(open.Enqueued)
+		l.Uncertain = true
+		l.Revision = open.Revision
+		l.Enqueued = enqueuedLines(open.Enqueued)
 	case errors.As(err, &lost):
-		l.Queue, l.ID, l.Attempt, l.Current = lost.Queue, lost.ID, lost.Attempt, lost.Current
+		l.Queue = lost.Queue
+		l.ID = lost.ID
+		l.Attempt = lost.Attempt
+		l.Current = lost.Current
 	case errors.As(err, &damaged):
-		l.Queue, l.ID, l.FailedName = damaged.Queue, damaged.ID, damaged.FailedName
+		l.Queue = damaged.Queue
+		l.ID = damaged.ID
+		l.FailedName = damaged.FailedName
 	case errors.As(err, &batch):
 		for _, r := range batch.Refused {
 			code, _ := errcode.Of(r.Err)
@@ -103,7 +110,10 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 		}
 	}
 	if flow, ok := errors.AsType[*queue.FailedFlowError](err); ok {
-		l.Queue, l.ID, l.FailedName, l.Namespace = flow.Root.Queue, flow.Root.ID, flow.FailedName, flow.Namespace
+		l.Queue = flow.Root.Queue
+		l.ID = flow.Root.ID
+		l.FailedName = flow.FailedName
+		l.Namespace = flow.Namespace
 	}
 	return l, status
 }

@@ -100,7 +100,8 @@ func (in selectIn) targets(ctx context.Context, s *Server) ([]triage.Target, err
 	seen := map[queue.Ref]bool{}
 	for _, m := range in.Messages {
 		if e, err := m.entry(ctx, s.Reader); err == nil && !seen[e.Ref()] {
-			entries, seen[e.Ref()] = append(entries, e), true
+			entries = append(entries, e)
+			seen[e.Ref()] = true
 		} else if err != nil && !errors.Is(err, queue.ErrNotFailed) {
 			return nil, err
 		}

@@ -36,7 +36,8 @@ func message(ctx context.Context, s *Server, in refIn) (out messageOut, err erro
 		out.Entry = new(entryOf(*e))
 	}
 	for e != nil && e.Parent.ID != "" {
-		if o, e, err = triage.Show(ctx, s.Reader, e.Parent); err != nil {
+		o, e, err = triage.Show(ctx, s.Reader, e.Parent)
+		if err != nil {
 			return out, err
 		}
 		out.Ancestors = slices.Insert(out.Ancestors, 0, forms.OutcomeOf(o))
@@ -85,12 +86,14 @@ func children(ctx context.Context, s *Server, in childrenIn) (out childrenOut, e
 	}
 	page := all[min(from, len(all)):]
 	if in.Limit > 0 && len(page) > in.Limit {
-		page, out.Next = page[:in.Limit], strconv.Itoa(from+in.Limit)
+		page = page[:in.Limit]
+		out.Next = strconv.Itoa(from + in.Limit)
 	}
 	for _, o := range page {
 		var own []queue.Outcome
 		if in.Limit > 0 && o.State != queue.Completed {
-			if own, err = s.Reader.Children(ctx, o.Ref); err != nil && !errors.Is(err, queue.ErrNotFound) {
+			own, err = s.Reader.Children(ctx, o.Ref)
+			if err != nil && !errors.Is(err, queue.ErrNotFound) {
 				return out, err
 			}
 		}

@@ -119,7 +119,8 @@ func schemaOf(t reflect.Type, schemas object) object {
 }
 
 func structOf(t reflect.Type, schemas object) object {
-	properties, must := object{}, []string{}
+	properties := object{}
+	must := []string{}
 	for _, f := range forms.Fields(t) {
 		schema := schemaOf(f.Type, schemas)
 		if doc := f.Tag.Get("doc"); doc != "" {

@@ -31,7 +31,8 @@ type route struct {
 // post returns a mutating route that takes a JSON body.
 func post[I, O any](path string, body int64, summary string, do func(context.Context, *Server, I) (O, error)) route {
 	r := get(path, summary, do)
-	r.method, r.body = http.MethodPost, body
+	r.method = http.MethodPost
+	r.body = body
 	return r
 }
 

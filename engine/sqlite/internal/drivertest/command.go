@@ -134,7 +134,8 @@ func becomeUser(number string) error {
 // is the last user and delete the log. The application would go on committing to
 // the deleted file.
 func (d Driver) testRowsSurvive(t *testing.T, c command) {
-	ctx, path := t.Context(), newPath(t)
+	ctx := t.Context()
+	path := newPath(t)
 	db := d.openDB(t, path)
 	s := openStore(t, db, patient)
 	must(t, errOf(db.Exec(createOrders)))

@@ -28,7 +28,8 @@ func (d Driver) Conformance(t *testing.T) {
 		if !testrun.Exhaustive() && crc32.ChecksumIEEE([]byte(d.Name+t.Name()))%4 != 0 {
 			t.Skip("run by make evidence")
 		}
-		db, clock := d.openDB(t, newPath(t)), history.NewClock()
+		db := d.openDB(t, newPath(t))
+		clock := history.NewClock()
 		db.SetMaxOpenConns(1)
 		s := openStore(t, db, sqlite.Options{BusyTimeout: -1, Now: clock.Now, PollInterval: 5 * time.Millisecond})
 		t.Cleanup(func() {
@@ -64,7 +65,8 @@ func (d Driver) testApplicationFirst(t *testing.T) {
 }
 
 func (d Driver) testUnsafeSettings(t *testing.T) {
-	ctx, path := t.Context(), newPath(t)
+	ctx := t.Context()
+	path := newPath(t)
 	// The defaults of each driver lack one of the required settings.
 	plain := Driver{Name: d.Name}.openDB(t, path)
 	wantError(t, errOf(sqlite.OpenOrCreate(ctx, plain, nil)), queue.ErrUnsafe)
@@ -90,7 +92,8 @@ func (d Driver) testUnsafeSettings(t *testing.T) {
 // With one connection the calls wait for the pool, and with two for the lock.
 func (d Driver) testInsideTransaction(t *testing.T) {
 	for _, conns := range []int{1, 2} {
-		ctx, db := t.Context(), d.openDB(t, newPath(t))
+		ctx := t.Context()
+		db := d.openDB(t, newPath(t))
 		db.SetMaxOpenConns(conns)
 		s := openStore(t, db, patient)
 		impatient := openStore(t, db, sqlite.Options{BusyTimeout: time.Second})
@@ -125,7 +128,8 @@ func (d Driver) testInsideTransaction(t *testing.T) {
 
 // The engine recognizes the errors of a driver by their text.
 func (d Driver) testErrors(t *testing.T) {
-	ctx, path := t.Context(), newPath(t)
+	ctx := t.Context()
+	path := newPath(t)
 	must(t, os.WriteFile(path, bytes.Repeat([]byte("notes\n"), 1000), 0o600))
 	wantError(t, errOf(sqlite.OpenOrCreate(ctx, d.openDB(t, path), nil)), queue.ErrVersion)
 

@@ -2,10 +2,9 @@ package overlay
 
 import (
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
 type mapSource map[string]any
@@ -32,52 +31,75 @@ func (m mapSource) Load(from, to string, limit int, add func(string, any)) (stri
 
 func (m mapSource) Count(from, to string) (int, error) { return len(m.keys(from, to)), nil }
 
+// A mirror makes the same random changes to an overlay and to a map.
+type mirror struct {
+	t            *testing.T
+	rng          *rand.Rand
+	overlay      *Overlay
+	stored, want mapSource
+}
+
+// key returns one or two of the letters a to f.
+func (m *mirror) key() string {
+	letters := []byte{'a' + byte(m.rng.IntN(6)), 'a' + byte(m.rng.IntN(6))}
+	return string(letters[:1+m.rng.IntN(2)])
+}
+
+func (m *mirror) get() {
+	key := m.key()
+	if got, _ := m.overlay.Get(key); got != m.want[key] {
+		m.t.Fatalf("got %v, want %v", got, m.want[key])
+	}
+}
+
+func (m *mirror) set() {
+	key := m.key()
+	record := []any{nil, nil, 1, 2, 3}[m.rng.IntN(5)]
+	m.overlay.Set(key, record, m.want[key] != nil)
+	m.want.set(key, record)
+}
+
+func (m *mirror) scan() {
+	from, to := m.key(), m.key()
+	all, _ := m.overlay.Count(from, to)
+	few, _ := m.overlay.CountUpTo(from, to, 3)
+	var got []string
+	_ = m.overlay.Scan(from, to, func(key string, record any) bool {
+		m.get()
+		got = append(got, key)
+		return record == m.want[key]
+	})
+	if want := m.want.keys(from, to); !slices.Equal(got, want) || all != len(want) || few != min(all, 3) {
+		m.t.Fatalf("got %q and counts %d and %d, want %q", got, all, few, want)
+	}
+}
+
+func (m *mirror) flush() {
+	changes, _ := m.overlay.Flush(func(string) bool { return true })
+	for _, c := range changes {
+		if c.Old != m.stored[c.Key] {
+			m.t.Fatalf("change %v replaces %v", c, m.stored[c.Key])
+		}
+		m.stored.set(c.Key, c.New)
+	}
+	if !maps.Equal(m.stored, m.want) {
+		m.t.Fatalf("stored %v, want %v", m.stored, m.want)
+	}
+}
+
 func TestBehavesLikeAMap(t *testing.T) {
 	defer func(n int) { maxCached = n }(maxCached)
-	keys, records := rapid.StringMatching(`[a-f]{1,2}`), rapid.IntRange(1, 3).AsAny()
-	rapid.Check(t, func(t *rapid.T) {
-		maxCached = rapid.IntRange(0, 40).Draw(t, "cache")
-		stored := mapSource(rapid.MapOfN(keys, records, 12, 30).Draw(t, "stored"))
-		o, want := &Overlay{Source: stored}, maps.Clone(stored)
-		get := func(t *rapid.T) {
-			key := keys.Draw(t, "key")
-			if got, _ := o.Get(key); got != want[key] {
-				t.Fatalf("got %v, want %v", got, want[key])
-			}
+	for seed := range uint64(300) {
+		m := &mirror{t: t, rng: rand.New(rand.NewPCG(seed, 0)), stored: mapSource{}}
+		maxCached = m.rng.IntN(41)
+		for range 12 + m.rng.IntN(30) {
+			m.stored[m.key()] = 1 + m.rng.IntN(3)
 		}
-		t.Repeat(map[string]func(*rapid.T){
-			"get": get,
-			"set": func(t *rapid.T) {
-				key, record := keys.Draw(t, "key"), rapid.OneOf(records, rapid.Just[any](nil)).Draw(t, "record")
-				o.Set(key, record, want[key] != nil)
-				want.set(key, record)
-			},
-			"scan": func(t *rapid.T) {
-				from, to := keys.Draw(t, "from"), keys.Draw(t, "to")
-				all, _ := o.Count(from, to)
-				few, _ := o.CountUpTo(from, to, 3)
-				var got []string
-				_ = o.Scan(from, to, func(key string, record any) bool {
-					get(t)
-					got = append(got, key)
-					return record == want[key]
-				})
-				if want := want.keys(from, to); !slices.Equal(got, want) || all != len(want) || few != min(all, 3) {
-					t.Fatalf("got %q and counts %d and %d, want %q", got, all, few, want)
-				}
-			},
-			"flush": func(t *rapid.T) {
-				changes, _ := o.Flush(func(string) bool { return true })
-				for _, c := range changes {
-					if c.Old != stored[c.Key] {
-						t.Fatalf("change %v replaces %v", c, stored[c.Key])
-					}
-					stored.set(c.Key, c.New)
-				}
-				if !maps.Equal(stored, want) {
-					t.Fatalf("stored %v, want %v", stored, want)
-				}
-			},
-		})
-	})
+		m.want = maps.Clone(m.stored)
+		m.overlay = &Overlay{Source: m.stored}
+		actions := []func(){m.get, m.set, m.scan, m.flush}
+		for range 60 {
+			actions[m.rng.IntN(len(actions))]()
+		}
+	}
 }

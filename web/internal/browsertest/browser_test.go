@@ -1,6 +1,6 @@
 //go:build unix
 
-package dashboard_test
+package browsertest
 
 import (
 	"context"
