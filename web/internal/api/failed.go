@@ -28,11 +28,16 @@ type failedIn struct {
 // entry returns the failed message without its payload, or ErrNotFailed.
 func (in failedIn) entry(ctx context.Context, s queue.Store) (queue.Entry, error) {
 	e, err := s.LookupFailed(ctx, in.Name, queue.FailedFilter{Namespace: in.Namespace})
-	if err == nil && (in.Generation != "" && in.Generation != e.Generation || in.Attempts != nil && *in.Attempts != e.Attempts) {
-		err = fmt.Errorf("%q has failed again since it was listed: %w", in.Name, queue.ErrNotFailed)
+	if err != nil {
+		return e, err
 	}
 	e.Payload = nil
-	return e, err
+	otherGeneration := in.Generation != "" && in.Generation != e.Generation
+	otherAttempt := in.Attempts != nil && *in.Attempts != e.Attempts
+	if otherGeneration || otherAttempt {
+		return e, fmt.Errorf("%q has failed again since it was listed: %w", in.Name, queue.ErrNotFailed)
+	}
+	return e, nil
 }
 
 // target returns the failure that in names.

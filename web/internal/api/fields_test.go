@@ -89,7 +89,7 @@ func TestEveryFieldOverHTTP(t *testing.T) {
 			enqueue("claimed")
 			wantFields(ok(s.get("/v1/message?queue=claimed&id="+m.ID)), queue.Entry{})
 			everyfield.Check(t, s.store, "checked", m, func(d time.Duration) { now = now.Add(d) })
-			wantFields(ok(s.post("/v1/claim", `{"queue":"claimed"}`)), queue.Delivery{})
+			wantFields(ok(s.post("/v1/claim", `{"queue":"claimed","lease_ms":1000}`)), queue.Delivery{})
 		})
 	}
 }

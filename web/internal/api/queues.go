@@ -45,11 +45,13 @@ type configureIn struct {
 
 func configure(ctx context.Context, s *Server, in configureIn) (forms.Settings, error) {
 	settings, only, err := in.Value()
-	if err == nil && len(only) > 0 {
-		_, err = s.resolve(ctx, s.Store.Configure(ctx, in.Queue, settings, only...))
-	}
 	if err != nil {
 		return forms.Settings{}, err
+	}
+	if len(only) > 0 {
+		if _, err := s.resolve(ctx, s.Store.Configure(ctx, in.Queue, settings, only...)); err != nil {
+			return forms.Settings{}, err
+		}
 	}
 	st, err := s.Store.Status(ctx, queue.StatusOptions{Queues: []string{in.Queue}})
 	return forms.SettingsOf(st.Queues[in.Queue].Settings), err
@@ -84,13 +86,19 @@ type periodicOut struct {
 
 func periodic(ctx context.Context, s *Server, in anyQueueIn) (periodicOut, error) {
 	st, err := in.status(ctx, s)
+	if err != nil {
+		return periodicOut{}, err
+	}
 	var all []queue.Periodic
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
-		if err == nil && st.Queues[name].Periodic > 0 {
-			var some []queue.Periodic
-			some, err = s.Reader.ListPeriodic(ctx, name)
-			all = append(all, some...)
+		if st.Queues[name].Periodic == 0 {
+			continue
 		}
+		some, err := s.Reader.ListPeriodic(ctx, name)
+		if err != nil {
+			return periodicOut{}, err
+		}
+		all = append(all, some...)
 	}
-	return periodicOut{convert(all, forms.PeriodicOf)}, err
+	return periodicOut{convert(all, forms.PeriodicOf)}, nil
 }

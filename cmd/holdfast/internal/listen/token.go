@@ -45,13 +45,8 @@ func makeToken(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err = f.Chmod(0o600); err == nil { // override the umask
-		_, err = f.WriteString(token + "\n")
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = writeToken(f, token)
+	if err := errors.Join(err, f.Close()); err != nil {
 		_ = os.Remove(name) // do not leave a partial token
 		return "", err
 	}
@@ -93,4 +88,14 @@ func ReadToken(name string) (string, error) {
 		}
 	}
 	return token, nil
+}
+
+func writeToken(f *os.File, token string) error {
+	if err := f.Chmod(0o600); err != nil { // override the umask
+		return err
+	}
+	if _, err := f.WriteString(token + "\n"); err != nil {
+		return err
+	}
+	return f.Sync()
 }

@@ -97,7 +97,9 @@ func (o *Overlay) Flush(wanted func(key string) bool) (changes []Change, err err
 	clear(o.changed)
 	o.changes = o.changes[:0]
 	if cap(o.changes) > maxCached/4 {
-		o.changes, o.changed = nil, nil // clearing a large map is slow
+		// Clearing a large map is slow.
+		o.changes = nil
+		o.changed = nil
 	}
 	o.evict()
 	return changes, nil
