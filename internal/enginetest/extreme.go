@@ -90,7 +90,7 @@ func methodsOf(t reflect.Type) (methods []reflect.Method) {
 		switch {
 		case m.Name == "Update":
 			methods = append(methods, slices.Repeat([]reflect.Method{m}, 12)...)
-		case m.Name == "CollectGarbage": // its result depends on the engine
+		case m.Name == "CollectGarbage", m.Name == "Resolve": // their results depend on the engine
 		case m.Type.NumIn() > 0:
 			methods = append(methods, m)
 		}
