@@ -18,7 +18,8 @@ import (
 // most one Lease away, because those workers may be dead.
 //
 // For a time budget, give ctx a deadline. The worker then drains as Run does,
-// and that is not an error.
+// and that is not an error. Without one, it runs for as long as producers or
+// schedules add messages as fast as it handles them.
 //
 // It differs from Run in two more ways, which make sure that it ends. A message
 // that has snoozed is not handled again in the same call. And StoreFailures also

@@ -9,3 +9,5 @@ for url in sqlite:q.db redis://127.0.0.1:1; do
 	done
 done
 test ! -e q.db
+holdfast-lite version >out
+has holdfast_lite out

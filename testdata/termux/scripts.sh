@@ -6,6 +6,13 @@ for line in '#!/usr/bin/env sh' '#!/bin/sh' '#! /usr/bin/sh -eu' '#!/bin/bash' "
 	holdfast enqueue q 1
 	test "$(holdfast work q --until-idle -- ./job)" = ran
 done
+# env finds a script, and a scheduler may set no PATH.
+cp inner "$PREFIX/bin/language"
+script job '#!/usr/bin/env language'
+holdfast enqueue q 1
+test "$(env -i bin/holdfast --store store work q --until-idle -- ./job)" = ran
+rm "$PREFIX/bin/language"
+
 holdfast enqueue q 1
 test "$(holdfast work q --until-idle -- /bin/sh -c 'echo "$0" "$@"' a 'b c')" = 'a b c'
 

@@ -20,6 +20,7 @@ type versionLine struct {
 	Go       string `json:"go"`
 	OS       string `json:"os"`
 	Arch     string `json:"arch"`
+	Tags     string `json:"tags,omitempty"` // build tags, such as holdfast_lite
 	Cgo      bool   `json:"cgo"`
 	Trimmed  bool   `json:"trimpath"` // built with -trimpath
 }
@@ -56,7 +57,11 @@ func (v versionLine) String() string {
 		}
 		s += ")"
 	}
-	return s + ", " + v.Go + ", " + v.OS + "/" + v.Arch
+	s += ", " + v.Go + ", " + v.OS + "/" + v.Arch
+	if v.Tags != "" {
+		s += ", -tags " + v.Tags
+	}
+	return s
 }
 
 func versionOf(info *debug.BuildInfo, known bool) versionLine {
@@ -78,6 +83,8 @@ func versionOf(info *debug.BuildInfo, known bool) versionLine {
 			v.Modified = s.Value == "true"
 		case "CGO_ENABLED":
 			v.Cgo = s.Value == "1"
+		case "-tags":
+			v.Tags = s.Value
 		case "-trimpath":
 			v.Trimmed = s.Value == "true"
 		}

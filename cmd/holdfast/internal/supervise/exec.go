@@ -18,11 +18,11 @@ import (
 	"example.com/holdfast/internal/android"
 )
 
-// Linux's limits on the #! line and on interpreters that are scripts; see
-// execve(2).
+// These are at least Linux's limits on the #! line and on interpreters that are
+// scripts; see execve(2).
 const (
 	headBytes       = 256
-	maxInterpreters = 5
+	maxInterpreters = 6
 )
 
 // Check returns an error that names the cause if the program at path, or an
@@ -58,6 +58,9 @@ func resolve(path string, args []string) (string, []string, error) {
 // has no #! line.
 func interpreterOf(path string) ([]string, error) {
 	head := readHead(path)
+	if bytes.HasPrefix(head, []byte("\uFEFF#!")) {
+		return nil, errors.New("a byte order mark hides its #! line; save it as UTF-8 without one")
+	}
 	line, found := bytes.CutPrefix(head, []byte("#!"))
 	if !found {
 		// An empty file is no script: a truncated program would succeed without
@@ -83,26 +86,34 @@ func interpreterOf(path string) ([]string, error) {
 	if argument == "" {
 		return []string{interpreter}, nil
 	}
-	// env itself would start, and its exit status would count against a message.
-	if wanted := envProgram(argument); filepath.Base(name) == "env" && wanted != "" {
-		if _, err := LookPath(wanted, os.Getenv("PATH")); err != nil {
-			return nil, fmt.Errorf("its interpreter %w; install it or correct the #! line", err)
-		}
+	if filepath.Base(name) == "env" {
+		return envInterpreter(interpreter, argument)
 	}
 	return []string{interpreter, argument}, nil
 }
 
-// envProgram returns the program that env runs for the argument of a #! line,
-// or "" if options, assignments or expansions make that uncertain.
-func envProgram(argument string) string {
-	name := argument // only macOS splits it into words by itself
-	if words, split := strings.CutPrefix(argument, "-S"); split || runtime.GOOS == "darwin" {
-		name, _ = cutWord(strings.TrimLeft(words, " \t"))
+// envInterpreter returns the interpreter for the line "#!env argument". env
+// itself would start, and its failure would count against a message. So the
+// program that it names is looked up here, and replaces env if nothing is lost
+// by that.
+func envInterpreter(env, argument string) ([]string, error) {
+	unchanged := []string{env, argument}
+	words := []string{argument} // only macOS splits it by itself
+	if rest, split := strings.CutPrefix(argument, "-S"); split || runtime.GOOS == "darwin" {
+		words = strings.Fields(rest)
 	}
-	if strings.HasPrefix(name, "-") || strings.ContainsAny(name, `=$\'"`) {
-		return ""
+	at := slices.IndexFunc(words, func(word string) bool { return !strings.Contains(word, "=") })
+	if at < 0 || strings.HasPrefix(words[at], "-") || strings.ContainsAny(argument, `$\'"#`) || strings.Contains(argument, "PATH=") {
+		return unchanged, nil // only env knows which program it will run
 	}
-	return name
+	program, err := LookPath(words[at], os.Getenv("PATH"))
+	if err != nil {
+		return nil, fmt.Errorf("its interpreter %w; install it or correct the #! line", err)
+	}
+	if at > 0 {
+		return unchanged, nil // it sets variables
+	}
+	return append([]string{program}, words[1:]...), nil
 }
 
 // cutWord splits text at its first run of blanks.
@@ -133,11 +144,12 @@ func forkExec(path string, args []string, attr *syscall.ProcAttr) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	file := program
 	if android.Prefix(os.Getenv) == "" && bytes.HasPrefix(readHead(path), []byte("#!")) {
 		// The kernel's own rules apply, and the process gets the script's name.
-		program, argv = path, args
+		file, argv = path, args
 	}
-	pid, err := syscall.ForkExec(program, argv, attr)
+	pid, err := syscall.ForkExec(file, argv, attr)
 	if err == syscall.EACCES && android.Self.Linker != "" && isLoadable(program) {
 		pid, err = forkLinker(program, argv, *attr)
 	}

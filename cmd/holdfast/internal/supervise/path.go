@@ -3,6 +3,7 @@
 package supervise
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -39,6 +40,9 @@ func linkerArgs(program string, args []string) []string {
 
 // LookPath finds a program in path as a shell does. exec.LookPath calls
 // faccessat2, which Android forbids.
+//
+// A scheduler may set no PATH, or one for another system. An empty path stands
+// for the usual directories, and Termux's own is always searched last.
 func LookPath(name, path string) (string, error) {
 	if strings.Contains(name, "/") {
 		name = underPrefix(name)
@@ -47,11 +51,15 @@ func LookPath(name, path string) (string, error) {
 		}
 		return filepath.Abs(name)
 	}
-	for _, dir := range filepath.SplitList(path) {
+	dirs := filepath.SplitList(cmp.Or(path, "/bin:/usr/bin"))
+	if prefix := android.Prefix(os.Getenv); prefix != "" {
+		dirs = append(dirs, filepath.Join(prefix, "bin"))
+	}
+	for _, dir := range dirs {
 		if dir == "" {
 			dir = "."
 		}
-		if at := filepath.Join(dir, name); runnable(at) == nil {
+		if at := underPrefix(filepath.Join(dir, name)); runnable(at) == nil {
 			return filepath.Abs(at)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -67,6 +68,20 @@ type Result struct {
 
 	StderrTail  string // the last 4 KiB of standard error
 	StdoutError string // why some standard output was dropped; empty: none was
+}
+
+// LoaderError returns the dynamic loader's message if the command failed because
+// a shared library is missing, as after an incomplete upgrade. Otherwise it
+// returns "".
+func (r Result) LoaderError() string {
+	tail := strings.TrimSpace(r.StderrTail)
+	last := tail[strings.LastIndexByte(tail, '\n')+1:]
+	glibc := r.Status.ExitStatus() == 127 && strings.Contains(last, ": error while loading shared libraries: ")
+	bionic := r.Status != 0 && strings.HasPrefix(last, "CANNOT LINK EXECUTABLE ")
+	if r.Interrupted || !glibc && !bionic {
+		return ""
+	}
+	return last
 }
 
 // A spec is the first message to the supervisor.

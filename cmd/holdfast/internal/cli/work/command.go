@@ -71,6 +71,9 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 	log := c.log.With("queue", m.Receipt.Queue, "id", m.Receipt.ID)
 	var stdout resultBuffer
 	end, err := c.run(ctx, m.Delivery, &stdout, log)
+	if text := end.LoaderError(); text != "" {
+		err = errors.New(text)
+	}
 	if err != nil {
 		return c.notStarted(ctx, fmt.Errorf("the command was not started: %w", err))
 	}

@@ -26,13 +26,16 @@ func TestWorkNamesAMissingInterpreter(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	for script, want := range map[string]string{
-		"#!/does/not/exist\n":                       "interpreter /does/not/exist: no such file",
-		"#! /does/not/exist -e\n":                   "interpreter /does/not/exist: no such file",
-		"#!/usr/bin/env no-such-language\n":         "interpreter no-such-language: not found",
-		"#!/usr/bin/env -S no-such-language -u\n":   "interpreter no-such-language: not found",
-		"#!" + writeScript(t, "#!/nested\n") + "\n": "interpreter /nested: no such file",
-		"#!/bin/sh\r\n":                             "line endings",
-		"#!\n":                                      "names no interpreter",
+		"#!/does/not/exist\n":                                    "interpreter /does/not/exist: no such file",
+		"#! /does/not/exist -e\n":                                "interpreter /does/not/exist: no such file",
+		"#!/usr/bin/env no-such-language\n":                      "interpreter no-such-language: not found",
+		"#!/usr/bin/env -S no-such-language -u\n":                "interpreter no-such-language: not found",
+		"#!" + writeScript(t, "#!/nested\n") + "\n":              "interpreter /nested: no such file",
+		"#!/bin/sh\r\n":                                          "line endings",
+		"#!/usr/bin/env -S A=1 no-such-language\n":               "interpreter no-such-language: not found",
+		"#!/usr/bin/env " + writeScript(t, "#!/nested\n") + "\n": "interpreter /nested: no such file",
+		"\uFEFF#!/bin/sh\n":                                      "byte order mark",
+		"#!\n":                                                   "names no interpreter",
 	} {
 		got := s.Run("work", "chat", "--", writeScript(t, script))
 		if got.Code != clierr.ExitUsage || !strings.Contains(got.Err, want) {
@@ -88,6 +91,20 @@ func TestWorkUntilDoneStopsWhenTheCommandCannotStart(t *testing.T) {
 		}
 		if q := chat(s); q.Pending != 2 || q.Counters.Claimed != 2 {
 			t.Errorf("%s: %+v", flag, q)
+		}
+	}
+}
+
+func TestWorkDoesNotCountAMissingLibrary(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Must("enqueue", "chat", "1")
+	for _, script := range []string{
+		`echo 'curl: error while loading shared libraries: libssl.so.3: cannot open shared object file' >&2; exit 127`,
+		`echo 'CANNOT LINK EXECUTABLE "curl": library "libssl.so.3" not found' >&2; exit 1`,
+	} {
+		got := s.Run("work", "chat", "--until-idle", "--max-failures", "1", "--", "/bin/sh", "-c", script)
+		if got.Code != clierr.ExitIO || chat(s).Pending != 1 {
+			t.Errorf("%s: %+v", script, got)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"time"
 
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
@@ -17,6 +18,22 @@ import (
 )
 
 var errBudget = errors.New("the time budget is used up")
+
+// workWithinBudget limits all of work to --budget, including the wait for a lock
+// that a frozen process holds. Scheduled runs would otherwise pile up.
+func workWithinBudget(ctx context.Context, sess *session.Session, w config) error {
+	if w.budget == 0 {
+		return work(ctx, sess, w)
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, w.budget, errBudget)
+	defer cancel()
+	err := work(ctx, sess, w)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("the store did not answer within --budget; run: %s", sess.Suggest("holdfast health {store}"))
+		return clierr.With(err, clierr.Details{External: true})
+	}
+	return err
+}
 
 // An ending describes why the worker stopped.
 type ending struct {
@@ -28,10 +45,6 @@ type ending struct {
 // consume runs the worker until it has drained and all its commands have ended.
 func (c *command) consume(ctx context.Context, s session.Store, w config) (end ending, err error) {
 	c.claiming, c.shutdown = context.WithCancelCause(ctx)
-	if w.budget > 0 {
-		timer := time.AfterFunc(w.budget, func() { c.shutdown(errBudget) })
-		defer timer.Stop()
-	}
 	if w.untilComplete {
 		c.running.Go(func() {
 			err := awaitComplete(c.claiming, s, w.queue)
@@ -43,7 +56,7 @@ func (c *command) consume(ctx context.Context, s session.Store, w config) (end e
 	q := queue.New[json.RawMessage](s, w.queue)
 	if w.untilIdle {
 		end.next, err = worker.RunUntilIdle(c.claiming, q, c.handle, w.options)
-		end.reached = ctx.Err() == nil
+		end.reached = ctx.Err() == nil || context.Cause(ctx) == errBudget
 	} else {
 		err = worker.Run(c.claiming, q, c.handle, w.options)
 	}

@@ -53,8 +53,15 @@ func TestWorkUntilIdleCollectsWhatItFinished(t *testing.T) {
 func TestWorkBudgetEndsACommandThatDoesNot(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
-	got := s.Run("work", "chat", "--until-idle", "--budget", "300ms", "--drain", "0s", "--max-failures", "1", "--", "/bin/sleep", "100000")
-	if got.Code != 0 || !strings.Contains(got.Err, "--budget; more work is ready now; 1 pending, 0 failed") {
-		t.Errorf("%+v", got)
+	// A budget also covers opening the store, which a slow machine may not manage.
+	for budget := 100 * time.Millisecond; ; budget *= 2 {
+		got := s.Run("work", "chat", "--until-idle", "--budget", budget.String(), "--drain", "0s", "--max-failures", "1", "--", "/bin/sleep", "100000")
+		if strings.Contains(got.Err, "did not answer within --budget") {
+			continue
+		}
+		if got.Code != 0 || !strings.Contains(got.Err, "--budget; more work is ready now; 1 pending, 0 failed") {
+			t.Errorf("%+v", got)
+		}
+		return
 	}
 }

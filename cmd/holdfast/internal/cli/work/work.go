@@ -25,6 +25,10 @@ import (
 	"example.com/holdfast/worker"
 )
 
+// summaryTimeout limits the read for the last line of --until-idle and
+// --until-complete.
+const summaryTimeout = time.Minute
+
 // A config holds the arguments and flags of work.
 type config struct {
 	queue         string
@@ -122,7 +126,7 @@ environment, results and signals.`,
 			o.Drain, o.Grace = rules.MaxLease, rules.MaxLease
 			// Leases are renewed every third, so two thirds remain if we die.
 			w.limits.OrphanStop, w.limits.OrphanKill = d/3, d/5*3
-			return clierr.With(work(cmd.Context(), sess, w), clierr.Details{Queue: w.queue})
+			return clierr.With(workWithinBudget(cmd.Context(), sess, w), clierr.Details{Queue: w.queue})
 		},
 	}
 	flags := cmd.Flags()
@@ -203,7 +207,9 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 		if err != nil || !end.reached {
 			return err
 		}
-		st, err := s.Status(context.WithoutCancel(ctx), only)
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), summaryTimeout)
+		defer cancel()
+		st, err := s.Status(last, only)
 		if err != nil {
 			return err
 		}
