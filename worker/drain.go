@@ -139,7 +139,9 @@ func (w *worker) end() error {
 			left.Err = m.err
 		}
 		e := eventFor(EventUnsettled, m)
-		e.Action, e.Elapsed, e.Err = m.verdict.action, m.elapsed, m.err
+		e.Action = m.verdict.action
+		e.Elapsed = m.elapsed
+		e.Err = m.err
 		w.emit(e, "")
 	}
 	if left.Err == nil {

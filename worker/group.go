@@ -76,7 +76,8 @@ func (g *Group) newWorker(ctx context.Context) (*worker, error) {
 	}
 	sources := slices.Clone(g.sources)
 	for i, s := range sources {
-		if sources[i].run, err = wrap(s.run, s.o.Middleware); err != nil {
+		sources[i].run, err = wrap(s.run, s.o.Middleware)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -101,7 +102,8 @@ func (g *Group) add(s source, store queue.Store) error {
 		}
 	}
 	var err error
-	if s.o, err = g.o.forQueue(s.o); err != nil {
+	s.o, err = g.o.forQueue(s.o)
+	if err != nil {
 		return err
 	}
 	g.sources = append(g.sources, s)

@@ -98,7 +98,9 @@ type snooze struct{ delay time.Duration }
 func (a snooze) Error() string { return fmt.Sprintf("snoozed for %s", a.delay) }
 
 func (a snooze) verdict(v verdict) verdict {
-	v.action, v.least, v.most = ActionSnooze, a.delay, a.delay
+	v.action = ActionSnooze
+	v.least = a.delay
+	v.most = a.delay
 	return v
 }
 
@@ -115,7 +117,8 @@ func (a *retryAfter) Error() string { return a.err.Error() }
 func (a *retryAfter) Unwrap() error { return a.err }
 
 func (a *retryAfter) verdict(v verdict) verdict {
-	v.least, v.most = a.delay, a.delay
+	v.least = a.delay
+	v.most = a.delay
 	return v
 }
 
@@ -130,7 +133,9 @@ func (a *failure) Error() string { return a.err.Error() }
 func (a *failure) Unwrap() error { return a.err }
 
 func (a *failure) verdict(v verdict) verdict {
-	v.action, v.least, v.most = ActionFail, 0, 0
+	v.action = ActionFail
+	v.least = 0
+	v.most = 0
 	v.maxFailures = 1 // unlike Store.Fail, Retry always finds a free name
 	return v
 }
@@ -145,7 +150,9 @@ type discard struct{ reason string }
 func (a discard) Error() string { return "discarded: " + a.reason }
 
 func (a discard) verdict(v verdict) verdict {
-	v.action, v.least, v.most = ActionDiscard, 0, 0
+	v.action = ActionDiscard
+	v.least = 0
+	v.most = 0
 	return v
 }
 

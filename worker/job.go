@@ -51,11 +51,15 @@ type job struct {
 // start runs the handler of a message that was just claimed.
 func (w *worker) start(m *job) {
 	ctx, cancel := attemptContext(w.base, m.source.o.Timeout)
-	m.running, m.started, m.cancel = true, w.now, cancel
+	m.running = true
+	m.started = w.now
+	m.cancel = cancel
 	if m.source.o.Timeout > 0 {
-		m.cancelled, m.cause = m.started.Add(m.source.o.Timeout), ErrTimeout
+		m.cancelled = m.started.Add(m.source.o.Timeout)
+		m.cause = ErrTimeout
 	}
-	run, d := m.source.run, m.d
+	run := m.source.run
+	d := m.d
 	m.d.Payload = nil // the handler owns it now
 	children := func(ctx context.Context) ([]queue.Outcome, error) { return w.store.Children(ctx, d.Receipt.Ref()) }
 	attach.Bind(&d, children, func(p []byte) { w.setProgress(m, p) })
@@ -77,7 +81,8 @@ func (w *worker) finish(m *job, v verdict) {
 	w.timings.handled(m.elapsed)
 	if v.panicked {
 		e := eventFor(EventPanicked, m)
-		e.Err, e.Elapsed = v.err, m.elapsed
+		e.Err = v.err
+		e.Elapsed = m.elapsed
 		w.emit(e, v.cause)
 	}
 	w.survived(m, v)
@@ -95,7 +100,8 @@ func (w *worker) finish(m *job, v verdict) {
 
 // settleAs sets the verdict for the next commit.
 func (m *job) settleAs(v verdict, s hooks) {
-	m.verdict, m.delay = v, v.delay(s)
+	m.verdict = v
+	m.delay = v.delay(s)
 	m.held = false
 	m.separate = false
 }
@@ -103,7 +109,9 @@ func (m *job) settleAs(v verdict, s hooks) {
 // drop reports a result that came too late, and frees the slot.
 func (w *worker) drop(m *job, v verdict) {
 	e := eventFor(eventDropped, m)
-	e.Action, e.Elapsed, e.Err = v.action, m.elapsed, v.err
+	e.Action = v.action
+	e.Elapsed = m.elapsed
+	e.Err = v.err
 	w.emit(e, v.line())
 	if !m.abandoned { // otherwise the release frees it
 		w.forget(m)
@@ -113,7 +121,9 @@ func (w *worker) drop(m *job, v verdict) {
 // lose reports a lost claim. A running handler keeps its slot until it returns.
 func (w *worker) lose(m *job, err error) {
 	e := eventFor(EventLost, m)
-	e.Action, e.Elapsed, e.Err = m.verdict.action, m.elapsed, err
+	e.Action = m.verdict.action
+	e.Elapsed = m.elapsed
+	e.Err = err
 	w.emit(e, "")
 	if !m.running {
 		w.forget(m)
@@ -127,7 +137,8 @@ func (w *worker) lose(m *job, err error) {
 func (w *worker) interrupt(m *job, cause error) {
 	m.cancel(cause)
 	if m.cancelled.IsZero() || m.cancelled.After(w.now) {
-		m.cancelled, m.cause = w.now, cause
+		m.cancelled = w.now
+		m.cause = cause
 	}
 }
 
@@ -151,7 +162,8 @@ func (w *worker) reportStuck() {
 		}
 		m.stuck = true
 		e := eventFor(EventStuck, m)
-		e.Elapsed, e.Err = w.now.Sub(m.started), m.cause
+		e.Elapsed = w.now.Sub(m.started)
+		e.Err = m.cause
 		w.emit(e, "")
 	}
 }

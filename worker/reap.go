@@ -27,7 +27,8 @@ func (w *worker) reap() bool {
 		original := err
 		committed, err := w.resolve(u, err)
 		if committed {
-			returned, err = u.Returned, u.Refused
+			returned = u.Returned
+			err = u.Refused
 		}
 		return func() {
 			w.emit(Event{Kind: eventUncertain, Op: "reap", Err: original}, "")

@@ -102,7 +102,8 @@ func (s *Client) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.L
 // checkFailedCursor accepts a failed name. In a listing of all namespaces, the
 // namespace and a space come first.
 func checkFailedCursor(f queue.FailedFilter, cursor string) error {
-	namespace, name := "", cursor
+	namespace := ""
+	name := cursor
 	if f.AllNamespaces {
 		namespace, name, _ = strings.Cut(cursor, " ")
 	}

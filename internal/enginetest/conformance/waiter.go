@@ -130,7 +130,8 @@ func (p *waiter) ends(want error, end func()) {
 	p.allowed.Store(true)
 	end()
 	a := <-p.done
-	if p.s.is(a.err, want); !a.allowed {
+	p.s.is(a.err, want)
+	if !a.allowed {
 		p.s.Fatalf("%s returned %v too early", p.what, a.err)
 	}
 }

@@ -73,7 +73,8 @@ func newRoot(sess *session.Session) *cobra.Command {
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			sess.Command, sess.Flags = cmd.CommandPath(), cmd.Flags()
+			sess.Command = cmd.CommandPath()
+			sess.Flags = cmd.Flags()
 			if sess.SetupError != nil {
 				sess.Note("termux", "%v", sess.SetupError)
 			}

@@ -81,7 +81,8 @@ func (s *supervisor) run() error {
 	signal.Notify(s.signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT)
 	signal.Notify(s.exits, syscall.SIGCHLD)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU)
-	s.tree, s.subreaper = tree{os.Getpid(), listProcs}, becomeSubreaper()
+	s.tree = tree{os.Getpid(), listProcs}
+	s.subreaper = becomeSubreaper()
 
 	if err := s.control.Decode(&s.spec); err != nil {
 		return err
@@ -145,7 +146,8 @@ func (s *supervisor) readRequests() {
 func (s *supervisor) alive() bool {
 	children := reap(func(pid int, status syscall.WaitStatus) {
 		if pid == s.pid {
-			s.pid, s.result.Status = 0, status
+			s.pid = 0
+			s.result.Status = status
 		}
 	})
 	return children || !s.subreaper && s.tree.signal()
@@ -201,13 +203,15 @@ func (s *supervisor) await(stdoutFailed <-chan struct{}) (ended bool) {
 // that changed group after the tree was listed.
 func (s *supervisor) terminate() {
 	s.signal(syscall.SIGTERM, syscall.SIGCONT)
-	deadline, kill := time.After(s.Limits.Grace), s.kill
+	deadline := time.After(s.Limits.Grace)
+	kill := s.kill
 	for s.alive() {
 		select {
 		case <-s.exits:
 		case <-s.poll():
 		case <-kill:
-			deadline, kill = time.After(0), nil
+			deadline = time.After(0)
+			kill = nil
 		case <-deadline:
 			s.signal(syscall.SIGKILL)
 			deadline = time.After(pollInterval)

@@ -87,7 +87,8 @@ func (d *demo) killInCommit(ctx context.Context) error {
 		if stopped, err := p.Stop(); !stopped {
 			return cmp.Or(err, d.exitedEarly("worker-B"))
 		}
-		if caught, err = d.ownedBy(p.PID); err != nil {
+		caught, err = d.ownedBy(p.PID)
+		if err != nil {
 			return err
 		}
 	}

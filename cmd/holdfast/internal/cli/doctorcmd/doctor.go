@@ -66,13 +66,15 @@ was no reboot. See docs/guides/termux.md.`,
 				return clierr.With(clierr.Usagef("pass the directory with --dir"), clierr.Details{Run: sess.Suggest("holdfast doctor --dir %s", args[0])})
 			}
 			flags := cmd.Flags()
-			f.hasSeed, f.hasAcknowledged = flags.Changed("seed"), flags.Changed("acknowledged")
+			f.hasSeed = flags.Changed("seed")
+			f.hasAcknowledged = flags.Changed("acknowledged")
 			if err := f.check(flags.Changed("kill-test")); err != nil {
 				return err
 			}
 			if f.journal != "" { // check may run in another working directory
 				var err error
-				if f.journal, err = filepath.Abs(f.journal); err != nil {
+				f.journal, err = filepath.Abs(f.journal)
+				if err != nil {
 					return err
 				}
 			}
@@ -149,7 +151,8 @@ func checkNames(flag string, names []string) error {
 func examine(ctx context.Context, sess *session.Session, f doctorFlags) error {
 	m := doctor.System()
 	m.TestStore = func(ctx context.Context, dir string) error { return testStore(ctx, sess, dir) }
-	m.MinFree, m.AllowUnsafeRoot = filestore.DefaultMinFreeBytes, sess.AllowUnsafeRoot
+	m.MinFree = filestore.DefaultMinFreeBytes
+	m.AllowUnsafeRoot = sess.AllowUnsafeRoot
 	m.Skip = skippedChecks(sess, f)
 	sess.Verbose = f.verbose
 	return runChecks(ctx, sess, m)
@@ -186,7 +189,8 @@ func runChecks(ctx context.Context, sess *session.Session, m doctor.Machine) err
 		x.Store = existingStore(ctx, sess)
 	}
 	if warning, next := contentsWarning(sess, x); warning != "" {
-		x.warning, x.Next = warning, next
+		x.warning = warning
+		x.Next = next
 		if x.Verdict == doctor.OK {
 			x.Verdict = doctor.Warning
 		}

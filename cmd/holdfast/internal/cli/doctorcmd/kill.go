@@ -76,7 +76,8 @@ func runKillTest(ctx context.Context, sess *session.Session, f doctorFlags) erro
 	if err != nil {
 		return explainDirError(sess, err)
 	}
-	k.result.OK, k.result.Dir = true, ""
+	k.result.OK = true
+	k.result.Dir = ""
 	k.print()
 	return nil
 }
@@ -123,7 +124,8 @@ type killJournal struct {
 
 func (j *killJournal) note(line string) {
 	if n, ok := parseStep(line, "acknowledged"); ok {
-		j.acknowledged, j.ended = n, time.Now()
+		j.acknowledged = n
+		j.ended = time.Now()
 		return
 	}
 	n, ok := parseStep(line, "trying")
@@ -131,7 +133,8 @@ func (j *killJournal) note(line string) {
 		j.output = append(j.output, line)
 		return
 	}
-	if j.tried = n; j.started.IsZero() {
+	j.tried = n
+	if j.started.IsZero() {
 		j.started = time.Now()
 	}
 	if n == j.killAt {
@@ -240,8 +243,10 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 	why := k.state.Differs(seen)
 	if why != "" && tried > acknowledged {
 		next := k.state.Clone()
-		if next.Skip(); next.Differs(seen) == "" {
-			k.state, why = next, ""
+		next.Skip()
+		if next.Differs(seen) == "" {
+			k.state = next
+			why = ""
 			k.result.InterruptedCommitted++
 		}
 	}

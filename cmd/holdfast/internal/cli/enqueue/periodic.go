@@ -59,8 +59,11 @@ In a cron expression, the day of month L is the last day: '0 18 L * *'.`,
 			if err = f.parse(cmd.Flags()); err != nil {
 				return err
 			}
-			p.Queue, p.Name, p.Message = args[0], args[1], f.Message
-			if p.Message.Payload, err = payloadOf(sess, args[2:], f.file); err != nil {
+			p.Queue = args[0]
+			p.Name = args[1]
+			p.Message = f.Message
+			p.Message.Payload, err = payloadOf(sess, args[2:], f.file)
+			if err != nil {
 				return err
 			}
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {

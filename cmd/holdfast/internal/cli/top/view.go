@@ -106,7 +106,8 @@ func (m *model) text(format string, args ...any) string {
 // head returns the title, status and tab lines.
 func (m *model) head() []string {
 	const name = "holdfast top "
-	title, second := m.text("%s", name+m.dir), ""
+	title := m.text("%s", name+m.dir)
+	second := ""
 	if m.now != nil {
 		at := m.now.At.Local().Format("15:04:05 MST")
 		width := max(1, m.width-len(at)-1)
@@ -173,7 +174,8 @@ func (m *model) table() []string {
 	}
 	const mark = 2 // width of the "> " marker
 	lines := display.Table(columns, cells, max(1, m.width-mark))
-	at, height := m.cursor(rows), m.visibleRows()
+	at := m.cursor(rows)
+	height := m.visibleRows()
 	first := min(m.top[m.page], max(0, len(rows)-height))
 	first = min(max(first, at-height+1), at)
 	m.top[m.page] = first
