@@ -18,9 +18,9 @@ import (
 // Create creates an empty file unless path exists. setUp may change its mode,
 // which is 0600, and its owner. If setUp fails, nothing is created.
 //
-// The file gets its name only after it has been set up and closed. So a crash
-// cannot leave it with the wrong owner, and closing it cannot drop the POSIX
-// locks of a SQLite connection in this process.
+// setUp gets a temporary file, and path itself is never opened. So a crash cannot
+// leave it with the wrong owner, and no close can drop the POSIX locks of a SQLite
+// connection in this process.
 func Create(path string, setUp func(*os.File) error) error {
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -37,6 +37,19 @@ func Create(path string, setUp func(*os.File) error) error {
 	defer os.Remove(f.Name()) // fails after a rename
 	if err := cmp.Or(setUp(f), f.Close()); err != nil {
 		return err
+	}
+	info, err := os.Stat(f.Name())
+	if err != nil {
+		return err
+	}
+	// Android 8 kills a process that calls renameat2. A file that only this user
+	// may write needs no rename: mknod creates it without opening it.
+	if uid, _ := Owner(info); uid == os.Geteuid() && info.Mode()&0o022 == 0 {
+		err := syscall.Mknod(path, syscall.S_IFREG|uint32(info.Mode().Perm()), 0)
+		if err == nil || errors.Is(err, fs.ErrExist) {
+			return nil
+		}
+		// Other systems than Linux allow mknod only to root.
 	}
 	temporary, name := filepath.Base(f.Name()), filepath.Base(path)
 	err = dir.MoveNew(temporary, dir, name)
