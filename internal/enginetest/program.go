@@ -218,7 +218,9 @@ func (p *program) read() {
 	case 6:
 		p.listFailed(queue.FailedFilter{Namespace: p.namespace(), Queue: pick(p, "", name)}, page)
 	case 7:
-		p.wait("WaitDue", pick(p, nil, []any{name})...)
+		names := pick(p, nil, []any{name})
+		p.call("NextDue", names...)
+		p.wait("WaitDue", names...)
 	case 8:
 		p.wait("Wait", queue.WaitOptions{Queues: p.queues(), Message: pick(p, "", p.id()), IgnoreScheduled: p.flip()})
 	case 9:

@@ -110,6 +110,9 @@ func (m *model) head() []string {
 	second := ""
 	if m.now != nil {
 		at := m.now.At.Local().Format("15:04:05 MST")
+		if len(at)+2 > m.width {
+			at, _, _ = strings.Cut(at, " ")
+		}
 		width := max(1, m.width-len(at)-1)
 		title = display.Pad(name+display.TruncateMiddle(display.Printable(m.dir), width-len(name)), width, false) + " " + at
 	}
