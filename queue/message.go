@@ -176,6 +176,7 @@ type Delivery struct {
 	Failures uint64
 	Expiries uint64 // claims of this generation that ended by reaping
 
+	//lint:ignore U1000 package attach reaches it through a promoted method
 	attachment // what a handler attaches, and its link to the worker
 }
 

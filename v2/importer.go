@@ -35,7 +35,7 @@ func (s admin) OpenImport(ctx context.Context, queueName string, t filestore.Imp
 	}
 	i := &importer{s: s.Store, queue: queueName, token: disk.Token(t)}
 	var closed bool
-	err := core.Run(ctx, backend{s.Store}, &core.Op{Kind: core.Grow, Apply: func(tx *core.Tx) (err error) {
+	err := core.Run(ctx, backend(s), &core.Op{Kind: core.Grow, Apply: func(tx *core.Tx) (err error) {
 		closed, err = tx.OpenImport(queueName, t.String())
 		return err
 	}})
