@@ -58,7 +58,7 @@ type Entry struct {
 	Namespace  string
 	FailedAt   time.Time
 
-	// Payload is set by Peek and Show.
+	// Payload is set by Peek, Show, ShowFailed and LookupFailed.
 	Payload []byte
 }
 

@@ -226,7 +226,8 @@ type Store interface {
 	Reprocess(ctx context.Context, ref Ref) error
 
 	// Purge removes a failed message, selected as in ShowFailed, or returns
-	// ErrNotFailed. A [PurgeChange] selects it by failed name instead.
+	// ErrNotFailed. A [PurgeChange] selects it by failed name instead. Name the
+	// generation before you repeat the call, or it may remove an older failure.
 	Purge(ctx context.Context, ref Ref) error
 
 	// Clear removes a queue's pending messages, and optionally its leased ones,

@@ -104,6 +104,13 @@ func encode(value any) ([]byte, error) {
 	if raw, ok := value.(json.RawMessage); ok {
 		return raw, nil
 	}
+	// encoding/json ignores a MarshalJSON method with a pointer receiver unless
+	// the value is addressable. It would encode a big.Int field as {}.
+	if v := reflect.ValueOf(value); v.IsValid() {
+		addressable := reflect.New(v.Type())
+		addressable.Elem().Set(v)
+		value = addressable.Interface()
+	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
@@ -113,7 +120,8 @@ func encode(value any) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
-// A Received is a delivery with its payload decoded.
+// A Received is a delivery with its payload decoded. A handler calls the methods
+// of [Delivery] on it, such as [Delivery.OnAck] and [Delivery.SetResult].
 type Received[T any] struct {
 	Delivery
 	ID    string // same as Receipt.ID

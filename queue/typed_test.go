@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 	"reflect"
 	"slices"
 	"strings"
@@ -117,6 +118,14 @@ func TestValueThatCannotBeEncodedIsRefusedByEveryCall(t *testing.T) {
 	}
 	if got := claimValues(t, q); got != nil {
 		t.Errorf("enqueued %v", got)
+	}
+}
+
+func TestTypedValueWithAPointerMarshaler(t *testing.T) {
+	type payment struct{ Amount big.Int }
+	m := queue.New[payment](nil, "q").Message(payment{*big.NewInt(42)}, queue.EnqueueOptions{})
+	if got, want := string(m.Payload), `{"Amount":42}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

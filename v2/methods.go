@@ -277,7 +277,8 @@ func (s *Store) Reprocess(ctx context.Context, ref queue.Ref) error {
 }
 
 // Purge removes a failed message, selected as in ShowFailed, or returns
-// ErrNotFailed. A [queue.PurgeChange] selects it by failed name instead.
+// ErrNotFailed. A [queue.PurgeChange] selects it by failed name instead. Name the
+// generation before you repeat the call, or it may remove an older failure.
 func (s *Store) Purge(ctx context.Context, ref queue.Ref) error {
 	return s.operations.Purge(ctx, ref)
 }

@@ -1,13 +1,14 @@
 // Package sqlite is a queue engine that keeps its messages in the application's
 // own SQLite database. It imports no driver, and takes a *sql.DB instead:
 //
-//	db, err := sql.Open("sqlite", "file:app.db?_pragma=busy_timeout(10000)&_pragma=synchronous(full)")
+//	const parameters = "_pragma=busy_timeout(10000)&_pragma=synchronous(full)&_txlock=immediate"
+//	db, err := sql.Open("sqlite", "file:app.db?"+parameters)
 //	store, err := sqlite.OpenOrCreate(ctx, db, nil)
 //
 // That is for modernc.org/sqlite. With github.com/ncruces/go-sqlite3/driver the
 // name is "sqlite3". With github.com/mattn/go-sqlite3 it is also "sqlite3", and
-// the parameters are _busy_timeout=10000&_synchronous=FULL. Use one driver per
-// process: two copies of SQLite break each other's locks
+// the parameters are _busy_timeout=10000&_synchronous=FULL&_txlock=immediate.
+// Use one driver per process: two copies of SQLite break each other's locks
 // (https://sqlite.org/howtocorrupt.html, section 2).
 //
 // [Store.EnqueueTx] adds a message to the application's own transaction.

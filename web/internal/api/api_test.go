@@ -137,6 +137,7 @@ func TestRefusals(t *testing.T) {
 		"a bad receipt":           {"/v1/ack", `{"receipt":"x"}`, 400, "invalid_receipt"},
 		"a leased message":        {"/v1/load", `{"queue":"mail","id":"a","lease_ms":1}`, 409, "leased"},
 		"an unknown message":      {"/v1/load", `{"queue":"mail","id":"b","lease_ms":1}`, 404, "not_found"},
+		"a name and an ID":        {"/v1/purge", `{"failed_name":"a","queue":"mail","id":"a"}`, 400, "bad_request"},
 		"an unknown failure":      {"/v1/purge", `{"failed_name":"a"}`, 404, "not_failed"},
 		"another store's receipt": {"/v1/ack", `{"receipt":"other:mail:a:` + d.Generation + `:1"}`, 400, "invalid_receipt"},
 	} {

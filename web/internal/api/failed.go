@@ -19,15 +19,28 @@ import (
 const maxSelections = 16
 
 type failedIn struct {
-	Name       string  `json:"failed_name" required:"true"`
-	Namespace  string  `json:"namespace" doc:"omit for the default namespace"`
+	Queue      string  `json:"queue" doc:"with id, selects the latest failure of that message"`
+	ID         string  `json:"id"`
+	Name       string  `json:"failed_name" doc:"instead of queue and id"`
+	Namespace  string  `json:"namespace" doc:"of failed_name; omit for the default namespace"`
 	Generation string  `json:"generation" doc:"if set, the message must have this generation"`
 	Attempts   *uint64 `json:"attempts" doc:"if set, the message must have this many attempts"`
 }
 
+// find returns the failed message with the name, or with the queue and ID.
+func (in failedIn) find(ctx context.Context, s queue.Store) (queue.Entry, error) {
+	switch {
+	case in.Name != "" && in.Queue == "" && in.ID == "":
+		return s.LookupFailed(ctx, in.Name, queue.FailedFilter{Namespace: in.Namespace})
+	case in.Queue != "" && in.ID != "" && in.Name == "" && in.Namespace == "":
+		return s.ShowFailed(ctx, queue.Ref{Queue: in.Queue, ID: in.ID, Generation: in.Generation})
+	}
+	return queue.Entry{}, badf("give either queue and id, or failed_name with its namespace")
+}
+
 // entry returns the failed message without its payload, or ErrNotFailed.
 func (in failedIn) entry(ctx context.Context, s queue.Store) (queue.Entry, error) {
-	e, err := s.LookupFailed(ctx, in.Name, queue.FailedFilter{Namespace: in.Namespace})
+	e, err := in.find(ctx, s)
 	if err != nil {
 		return e, err
 	}
@@ -35,14 +48,15 @@ func (in failedIn) entry(ctx context.Context, s queue.Store) (queue.Entry, error
 	otherGeneration := in.Generation != "" && in.Generation != e.Generation
 	otherAttempt := in.Attempts != nil && *in.Attempts != e.Attempts
 	if otherGeneration || otherAttempt {
-		return e, fmt.Errorf("%q has failed again since it was listed: %w", in.Name, queue.ErrNotFailed)
+		return e, fmt.Errorf("%q has failed again since it was listed: %w", e.FailedName, queue.ErrNotFailed)
 	}
 	return e, nil
 }
 
 // target returns the failure that in names.
 func (in failedIn) target(ctx context.Context, s *Server) (triage.Target, error) {
-	if in.Generation == "" && in.Attempts == nil {
+	// A name alone needs no read.
+	if in.Name != "" && in == (failedIn{Name: in.Name, Namespace: in.Namespace}) {
 		return triage.Target{Namespace: in.Namespace, FailedName: in.Name}, nil
 	}
 	e, err := in.entry(ctx, s.Store)

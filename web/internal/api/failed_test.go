@@ -79,6 +79,18 @@ func TestBulkSparesLaterFailures(t *testing.T) {
 	}
 }
 
+func TestReprocessAndPurgeByID(t *testing.T) {
+	for _, action := range []string{"reprocess", "purge"} {
+		s := newFixture(t)
+		s.failWith("a", "no")
+		s.failWith("b", "no")
+		query[nothing](s, "/v1/"+action, `{"queue":"q","id":"a"}`)
+		status, body := s.post("/v1/"+action, `{"queue":"q","id":"a"}`)
+		refused(t, status, body, 404, "not_failed")
+		s.selected(`{}`, 1)
+	}
+}
+
 func TestBulkResumesAfterAnUncertainCommit(t *testing.T) {
 	for committed, done := range map[bool]int{false: 1, true: 0} {
 		s := newFixture(t)

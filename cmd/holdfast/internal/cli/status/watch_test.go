@@ -114,9 +114,9 @@ func TestStatusWatch(t *testing.T) {
 			shown := ""
 			for i, l := range clitest.Lines(run.out.String()) {
 				if try.args == nil {
-					f := strings.Fields(l) // date, time, revision, queue, ready, scheduled, ...
+					f := strings.Fields(l) // date, time, zone, revision, queue, ready, scheduled, ...
 					if i > 0 {
-						shown += fmt.Sprintln(f[2], f[5], f[4], f[11], "|")
+						shown += fmt.Sprintln(f[3], f[6], f[5], f[12], "|")
 					}
 					continue
 				}
