@@ -14,7 +14,7 @@ import (
 // the directory fsync that follows a rename.
 func replaceCommitSync(instead func() error) *holdfast.Options {
 	var o holdfast.Options
-	option(&o, "fs").Set(reflect.ValueOf(&faultFS{FS: fsguard.OS(), instead: instead}))
+	option(&o, "FS").Set(reflect.ValueOf(&faultFS{FS: fsguard.OS(), instead: instead}))
 	return &o
 }
 
@@ -25,15 +25,15 @@ func tinyIndex() *holdfast.Options {
 	for name, n := range map[string]int64{
 		"BufferBytes": 1, "MaxBufferBytes": 1, "BlockBytes": 300, "SegmentBytes": 400, "Fanout": 16, "StepSegments": 12,
 	} {
-		option(&o, "index").FieldByName(name).SetInt(n)
+		option(&o, "Index").FieldByName(name).SetInt(n)
 	}
 	return &o
 }
 
-// option makes an unexported field of o settable. The public API deliberately
+// option makes one of o's options for tests settable. The public API deliberately
 // has no way to replace the filesystem or the index thresholds.
 func option(o any, name string) reflect.Value {
-	field := reflect.ValueOf(o).Elem().FieldByName(name)
+	field := reflect.ValueOf(o).Elem().FieldByName("seam").FieldByName(name)
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 }
 
