@@ -55,7 +55,7 @@ func TestEnqueueTxErrors(t *testing.T) {
 
 	// Fail the last of the statements that store the message.
 	tx := begin(t, s.db.path)
-	must(t, errOf(tx.Exec("CREATE TRIGGER fail BEFORE UPDATE ON holdfast_store BEGIN SELECT raise(ABORT, 'no'); END")))
+	must(t, errOf(tx.Exec("CREATE TRIGGER fail BEFORE UPDATE OF revision ON holdfast_store BEGIN SELECT raise(ABORT, 'no'); END")))
 	if enqueue(tx) == nil || tx.Commit() == nil {
 		t.Error("half an enqueue can be committed")
 	}

@@ -32,9 +32,9 @@ func (d Driver) Main(m *testing.M) {
 	reexec.Main(m, map[string]func([]string) error{"work": d.work, "insert": d.insert})
 }
 
-func (d Driver) open(path string) (*sql.DB, error) {
-	return sql.Open(d.Name, "file:"+path+"?"+d.Parameters)
-}
+func (d Driver) source(path string) string { return "file:" + path + "?" + d.Parameters }
+
+func (d Driver) open(path string) (*sql.DB, error) { return sql.Open(d.Name, d.source(path)) }
 
 func (d Driver) openDB(t testing.TB, path string) *sql.DB {
 	t.Helper()

@@ -44,6 +44,8 @@ func (d Driver) Pool(t *testing.T) {
 	t.Run("opened by the application first", d.testApplicationFirst)
 	t.Run("unsafe settings", d.testUnsafeSettings)
 	t.Run("called inside a transaction", d.testInsideTransaction)
+	t.Run("rolled back before EnqueueTx", d.testRolledBackBefore)
+	t.Run("rolled back during EnqueueTx", d.testRolledBackDuring)
 	t.Run("errors", d.testErrors)
 }
 

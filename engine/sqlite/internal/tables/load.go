@@ -18,6 +18,7 @@ type Tables struct {
 	Header
 
 	conn     Conn
+	mark     string   // see Mark
 	old, new []column // scratch space for Save
 	args     []any
 }

@@ -29,9 +29,39 @@ func (t *Tables) Save() error {
 		}
 	}
 	t.Revision++
-	_, err = t.conn.Exec("UPDATE holdfast_store SET created = ?, revision = ?, fence = ?, payloads = ?, copying = ?, writers = ?",
+	n, err := t.exec("UPDATE holdfast_store SET created = ?, revision = ?, fence = ?, payloads = ?, copying = ?, writers = ? WHERE 1",
 		&t.created, &t.Revision, &t.Fence, &t.lastPayload, &t.copying, &t.Writers)
+	if err == nil && n != 1 {
+		return corrupt("a write to holdfast_store changed %d rows", n)
+	}
 	return err
+}
+
+// Mark ties Save to the current transaction. It lists name among the header's
+// writers until Save replaces that list. Each statement of Save then changes
+// nothing if a rollback has removed the name, and Save returns queue.ErrCorrupt.
+// A name that is committed by accident is harmless.
+func (t *Tables) Mark(name string) error {
+	t.mark = name
+	_, err := t.conn.Exec("UPDATE holdfast_store SET writers = writers || ' ' || ? || '@' || (revision + 1)", &t.mark)
+	return err
+}
+
+// exec runs a write that ends in a WHERE clause or in the result of newRow.
+func (t *Tables) exec(query string, args ...any) (changed int64, err error) {
+	if t.mark != "" {
+		query += " AND (SELECT instr(writers, ?) FROM holdfast_store)"
+		args = append(args, &t.mark)
+	}
+	return t.conn.Exec(query, args...)
+}
+
+// newRow returns the end of an INSERT with n parameters.
+func (t *Tables) newRow(n int) string {
+	if t.mark != "" {
+		return "SELECT " + placeholders(n) + " WHERE 1"
+	}
+	return "VALUES (" + placeholders(n) + ")"
 }
 
 // savePayloads inserts the new payloads and deletes those that lost their message.
@@ -47,7 +77,7 @@ func (t *Tables) savePayloads(changes []overlay.Change) error {
 			// IDs are not reused. Otherwise a message that lost its payload
 			// could deliver, and then delete, that of a later message.
 			t.lastPayload++
-			_, err := t.conn.Exec("INSERT INTO holdfast_payloads VALUES (?, ?, ?)", &t.lastPayload, new(int64(crc32.ChecksumIEEE(p.Data))), new(string(p.Data)))
+			_, err := t.exec("INSERT INTO holdfast_payloads "+t.newRow(3), &t.lastPayload, new(int64(crc32.ChecksumIEEE(p.Data))), new(string(p.Data)))
 			if err != nil {
 				return err
 			}
@@ -60,7 +90,7 @@ func (t *Tables) savePayloads(changes []overlay.Change) error {
 			if kept[m.Payload.Offset] {
 				continue
 			}
-			if _, err := t.conn.Exec("DELETE FROM holdfast_payloads WHERE payload_id = ?", &m.Payload.Offset); err != nil {
+			if _, err := t.exec("DELETE FROM holdfast_payloads WHERE payload_id = ?", &m.Payload.Offset); err != nil {
 				return err
 			}
 		}
@@ -120,14 +150,14 @@ func (t *Tables) write(table *table, set, where []column) error {
 	var query string
 	switch {
 	case where == nil:
-		query = "INSERT OR FAIL INTO " + table.name + " (" + join(set, "", ", ") + ") VALUES (" + placeholders(len(set)) + ")"
+		query = "INSERT OR FAIL INTO " + table.name + " (" + join(set, "", ", ") + ") " + t.newRow(len(set))
 	case set == nil:
 		query = "DELETE FROM " + table.name + " WHERE " + join(where, " = ?", " AND ")
 	default:
 		query = "UPDATE OR FAIL " + table.name + " SET " + join(set, " = ?", ", ") + " WHERE " + join(where, " = ?", " AND ")
 	}
 	t.args = values(values(t.args[:0], set), where)
-	n, err := t.conn.Exec(query, t.args...)
+	n, err := t.exec(query, t.args...)
 	if err == nil && n != 1 {
 		return corrupt("a write to %s changed %d rows", table.name, n)
 	}
