@@ -12,9 +12,14 @@
 //
 // # Paths
 //
-// The handler works under any prefix, with or without [http.StripPrefix]. Route
-// the prefix and everything below it to the handler: with [http.ServeMux], end
-// the pattern with a slash. Below the prefix it serves:
+// The handler works under any prefix. Route the prefix and everything below it to
+// the handler. With [http.ServeMux], end the pattern with a slash: the pattern is
+// then the prefix, and may have wildcards. With another router, set
+// [Options.Prefix] or use [http.StripPrefix]. Do the same if a pattern names a
+// part of the handler, such as /admin/jobs/healthz or /admin/jobs/v1/.
+//
+// Each endpoint has exactly one path below the prefix. Any other path, including
+// one with an encoded slash, gets status 404:
 //
 //	/              the dashboard, whose files are under /assets/
 //	/v1/           the API; see docs/reference/http.md
@@ -27,7 +32,8 @@
 // The handler has no login of its own. [Options.Authorize] decides what each
 // request may do, and has no default. Requests that a browser makes for a page of
 // another origin are refused, so your login may use cookies. A refused request is
-// answered without reading its body, and its connection is closed.
+// answered without reading its body, and its connection is closed. Set your
+// server's ReadTimeout too, because net/http answers some requests by itself.
 //
 // # Claims
 //

@@ -23,6 +23,12 @@ type Options struct {
 	// request, concurrently, and must not read the body. See also [Allow].
 	Authorize func(*http.Request) Access
 
+	// Prefix is the path at which the handler is mounted, such as "/admin/jobs", as
+	// your server receives it: before any [http.StripPrefix], and without escapes
+	// or wildcards. Empty: the [http.ServeMux] pattern that matched; without one,
+	// the handler must be at the root or behind StripPrefix.
+	Prefix string
+
 	// Location names the store on the dashboard, for example by its path. Every
 	// reader can see it, so leave out passwords. Empty: nothing is shown.
 	Location string
@@ -49,6 +55,7 @@ type Options struct {
 // safe for concurrent use.
 type Handler struct {
 	authorize func(*http.Request) Access
+	prefix    string
 	api       *api.Server
 }
 
@@ -65,6 +72,9 @@ func New(store queue.Store, o Options) (*Handler, error) {
 		return nil, &queue.FieldError{Field: "Authorize", Err: queue.ErrInvalid, Reason: "is required: set a function that checks the user, " +
 			"or web.Allow(web.ReadWrite) or web.Allow(web.ReadOnly) if your middleware does"}
 	}
+	if !validPrefix(o.Prefix) {
+		return nil, &queue.FieldError{Field: "Prefix", Reason: "must be a path such as /admin/jobs, without escapes or wildcards", Err: queue.ErrInvalid}
+	}
 	if o.MaxWaiters < 0 {
 		return nil, &queue.FieldError{Field: "MaxWaiters", Reason: "must not be negative", Err: queue.ErrInvalid}
 	}
@@ -80,14 +90,14 @@ func New(store queue.Store, o Options) (*Handler, error) {
 	})
 	dashboard.Register(server.Handle)
 	server.Start()
-	return &Handler{o.Authorize, server}, nil
+	return &Handler{authorize: o.Authorize, prefix: o.Prefix, api: server}, nil
 }
 
 // ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header())
 	access := h.authorize(r)
-	endpoint := endpointOf(r)
+	endpoint, ok := h.endpointOf(r)
 	code, reason := refusal(r, endpoint, access)
 	takesBody := r.Method == http.MethodPost && api.IsRoute(endpoint)
 	if code != "" || access == Anonymous || r.ContentLength != 0 && !takesBody {
@@ -98,6 +108,10 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
 		}
 		api.WriteError(w, code, reason)
+		return
+	}
+	if !ok {
+		api.WriteNoRoute(w)
 		return
 	}
 	if endpoint == "" {

@@ -33,6 +33,7 @@ func TestNewRefuses(t *testing.T) {
 	allow := web.Allow(web.ReadWrite)
 	for field, o := range map[string]web.Options{
 		"Authorize":  {},
+		"Prefix":     {Authorize: allow, Prefix: "admin/jobs"},
 		"MaxWait":    {Authorize: allow, MaxWait: -1},
 		"MaxWaiters": {Authorize: allow, MaxWaiters: -1},
 	} {

@@ -3,87 +3,126 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
+	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"example.com/holdfast/web/internal/api"
 )
 
-// endpointOf returns the path of r without the prefix under which the handler is
-// mounted. It returns "" if the path may be that prefix without its final slash.
+// endpointOf returns the path of r below the prefix, or "" if the path is the
+// prefix without its final slash. It returns false if the path is outside the
+// prefix or is not in its plain form.
 //
-// Routers and proxies may or may not have removed the prefix, so it is found in
-// the path itself: it ends where the first endpoint begins. Taking the last one
-// would let /healthz/v1/purge pass a rule that exempts /healthz from the login.
-func endpointOf(r *http.Request) string {
-	full := "/" + strings.TrimPrefix(r.URL.Path, "/")
-	rest, ok := strings.CutPrefix(full, patternPrefix(r.Pattern))
-	atPrefix := rest == "" && r.URL.Path != ""
-	if ok && (atPrefix || beginsWithEndpoint("/"+rest)) {
-		return cleanEndpoint("/" + rest)
+// An application may guard endpoints by their paths, so each must have only one.
+func (h *Handler) endpointOf(r *http.Request) (endpoint string, ok bool) {
+	requested := requestedURL(r)
+	if h.prefix == "" {
+		endpoint, ok = belowPattern(r, requested.Path)
+	} else {
+		endpoint, ok = cutSegments(requested.Path, strings.TrimSuffix(h.prefix, "/"))
 	}
-	for i := range full {
-		if beginsWithEndpoint(full[i:]) {
-			return cleanEndpoint(full[i:])
-		}
-	}
+	escaped := cmp.Or(requested.RawPath, requested.EscapedPath())
 	switch {
-	case strings.HasSuffix(requestedPath(r), "/"):
-		return "/"
-	case r.URL.Path != "" && path.Base(path.Dir(full)) == "v1" && !strings.Contains(r.Header.Get("Accept"), "text/html"):
-		return "/v1/" + path.Base(full) // a mistaken API call, rather than a prefix such as /v1/jobs
+	case !ok, strings.Contains(escaped, "//"), strings.Contains(strings.ToUpper(escaped), "%2F"):
+		return "", false
+	case !strings.HasSuffix(escaped, endpoint): // it has escapes, or StripPrefix split a segment
+		return "", false
+	case endpoint == "/assets", endpoint != "" && path.Clean(endpoint) != endpoint:
+		return "", false // the API's router would redirect these, and lose the prefix
 	}
-	return ""
+	return endpoint, true
 }
 
-// patternPrefix returns the prefix that a ServeMux pattern shows, which may
-// resemble an endpoint, or "/". A pattern that ends in /assets/ shows none: it
-// may be meant to exempt only the dashboard's files from the login.
-func patternPrefix(pattern string) string {
-	if !strings.HasSuffix(pattern, "/") || strings.HasSuffix(pattern, "/assets/") {
-		return "/"
+// requestedURL returns the URL of r as it was before any StripPrefix.
+func requestedURL(r *http.Request) *url.URL {
+	u, err := url.ParseRequestURI(r.RequestURI)
+	if err != nil || u.Path == "" { // as when r did not come from a server
+		return &url.URL{Path: withLeadingSlash(r.URL.Path), RawPath: r.URL.RawPath}
 	}
-	return pattern[strings.Index(pattern, "/"):]
+	return u
 }
 
-func beginsWithEndpoint(p string) bool {
-	for _, fixed := range []string{"/assets/", "/metrics", "/healthz", "/openapi.json"} {
-		if strings.HasPrefix(p, fixed) {
-			return true
+// belowPattern returns the path of r without the prefix of its ServeMux pattern.
+// It returns false if the prefix occurs twice.
+func belowPattern(r *http.Request, requestedPath string) (endpoint string, ok bool) {
+	if r.URL.Path == "" && !strings.HasSuffix(requestedPath, "/") {
+		return "", true
+	}
+	current := withLeadingSlash(r.URL.Path)
+	prefix := patternPrefix(r)
+	rest, found := cutSegments(current, prefix)
+	if prefix == "" || !found {
+		return current, true
+	}
+	// r.Pattern outlives StripPrefix. Removing the prefix again would make
+	// /jobs/jobs/v1/purge a second path to /jobs/v1/purge.
+	stripped := strings.TrimSuffix(requestedPath, current)
+	return rest, !strings.Contains(stripped+"/", prefix+"/")
+}
+
+// patternPrefix returns the segments that the ServeMux pattern of r matched,
+// without a final slash.
+//
+// A pattern for a part of the handler, such as /jobs/assets/, has no prefix. It
+// may exempt that part from the login, and must not lead to the whole API.
+func patternPrefix(r *http.Request) string {
+	_, pattern, _ := strings.Cut(r.Pattern, "/") // drop the method and the host
+	segments := strings.Split(pattern, "/")
+	last := segments[len(segments)-1]
+	if last == "" || last == "{$}" || strings.HasSuffix(last, "...}") {
+		segments = segments[:len(segments)-1]
+		if len(segments) > 0 && isOwnName(segments[len(segments)-1]) {
+			return ""
 		}
+	} else if slices.ContainsFunc(segments, isOwnName) {
+		return ""
 	}
-	rest, ok := strings.CutPrefix(p, "/v1/")
-	name, _, _ := strings.Cut(rest, "/")
-	return ok && api.IsRoute("/v1/"+name)
+	prefix := ""
+	for _, segment := range segments {
+		if strings.HasPrefix(segment, "{") {
+			segment = r.PathValue(strings.Trim(segment, "{}"))
+		} else if unescaped, err := url.PathUnescape(segment); err == nil {
+			segment = unescaped
+		}
+		prefix += "/" + segment
+	}
+	return prefix
 }
 
-// cleanEndpoint replaces a path that ServeMux would redirect, losing the prefix,
-// with one that does not exist.
-func cleanEndpoint(p string) string {
-	if path.Clean(p) != p {
-		return "/v1/unknown"
-	}
-	return p
+// isOwnName reports whether the handler's own paths can begin with segment.
+func isOwnName(segment string) bool {
+	return slices.Contains([]string{"assets", "v1", "metrics", "healthz", "openapi.json"}, segment)
 }
 
-// requestedPath returns the escaped path as it was before any StripPrefix.
-func requestedPath(r *http.Request) string {
-	if r.RequestURI == "" { // r did not come from a server
-		return r.URL.EscapedPath()
+// cutSegments is like strings.CutPrefix, but never splits a segment of p.
+func cutSegments(p, prefix string) (rest string, ok bool) {
+	rest, ok = strings.CutPrefix(p, prefix)
+	return rest, ok && (rest == "" || rest[0] == '/')
+}
+
+func withLeadingSlash(p string) string { return "/" + strings.TrimPrefix(p, "/") }
+
+// validPrefix reports whether p is a valid Options.Prefix.
+func validPrefix(p string) bool {
+	if p == "" || p == "/" {
+		return true
 	}
-	p, _, _ := strings.Cut(r.RequestURI, "?")
-	return p
+	clean := path.Clean(p)
+	return p[0] == '/' && clean != "/" && clean == strings.TrimSuffix(p, "/") && !strings.ContainsAny(p, "{}*?#%")
 }
 
 // redirectToDashboard adds the final slash on which the dashboard's relative
 // links depend. The location is relative too, because a proxy may add a prefix.
 func redirectToDashboard(w http.ResponseWriter, r *http.Request) {
 	if !onlyReads(r) {
-		api.WriteError(w, "no_route", "no such endpoint; see openapi.json")
+		api.WriteNoRoute(w)
 		return
 	}
-	location := "./" + path.Base(requestedPath(r)) + "/"
+	location := "./" + path.Base(requestedURL(r).EscapedPath()) + "/"
 	if r.URL.RawQuery != "" {
 		location += "?" + r.URL.RawQuery
 	}

@@ -17,7 +17,8 @@ import (
 //
 // No credential is a cookie or anything else that a browser adds by itself. A page
 // that rebinds its name to this machine therefore gains nothing, and a proxy may
-// send any Host header. Only open metrics need a check of it.
+// send any Host header. Only open metrics need a check of it. That check stops
+// such a page, but not a proxy, whose requests can look exactly like local ones.
 func (s *Server) authorize(r *http.Request) web.Access {
 	access := max(s.tokenAccess(r), s.sessions.access(r.Header.Get(sessionHeader)))
 	if s.config.MetricsOpen && r.URL.Path == "/metrics" && localHost(r.Host) {

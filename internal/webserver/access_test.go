@@ -27,7 +27,7 @@ func (s *Server) accessWith(header, value string) web.Access {
 // if it is refused.
 func (s *Server) call(action, header, value string) string {
 	var body struct{ Link, Session string }
-	_ = json.Unmarshal(s.send(request("/jobs/session/"+action, " ", header, value)).Body.Bytes(), &body) // always JSON
+	_ = json.Unmarshal(s.send(request("/session/"+action, " ", header, value)).Body.Bytes(), &body) // always JSON
 	return strings.TrimPrefix(body.Link, "#login=") + body.Session
 }
 

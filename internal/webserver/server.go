@@ -11,6 +11,8 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/url"
+	"strings"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -25,10 +27,11 @@ import (
 const DefaultMaxConnections = 256
 
 const (
-	headerTimeout = 5 * time.Second
-	readTimeout   = 30 * time.Second
-	writeTimeout  = 30 * time.Second // package web extends it for API requests
-	idleTimeout   = 30 * time.Second // frees the slot for other clients
+	headerTimeout = 2 * time.Second
+	readTimeout   = 100 * time.Millisecond // for a body that nobody will read
+	uploadTimeout = 30 * time.Second       // replaces readTimeout for clients with full access
+	writeTimeout  = 30 * time.Second       // package web extends it for API requests
+	idleTimeout   = 30 * time.Second       // frees the slot for other clients
 	drainWithin   = 10 * time.Second
 	maxHeader     = 16 << 10
 )
@@ -44,7 +47,9 @@ type Config struct {
 	// MetricsOpen lets /metrics be read without a token.
 	MetricsOpen bool
 
-	// URL is the dashboard's address, for login links. It may be empty.
+	// URL is the dashboard's address, for login links. It may be empty. The server
+	// answers below its path as well as at the root, which the socket's clients and
+	// proxies that strip the path use.
 	URL string
 
 	// MaxConnections limits the connections of each listener; further clients wait.
@@ -55,6 +60,7 @@ type Config struct {
 // A Server handles HTTP requests. Create one with [New].
 type Server struct {
 	config   Config
+	prefix   string // the path of config.URL, without a final slash
 	handler  *web.Handler
 	sessions *sessions
 }
@@ -64,7 +70,11 @@ func New(store queue.Store, c Config) (*Server, error) {
 	if c.MaxConnections == 0 {
 		c.MaxConnections = DefaultMaxConnections
 	}
-	s := &Server{config: c, sessions: newSessions()}
+	public, err := url.Parse(c.URL)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{config: c, prefix: strings.TrimSuffix(public.Path, "/"), sessions: newSessions()}
 	c.Web.Authorize = s.authorize
 	c.Web.MaxWaiters = max(1, c.MaxConnections/2)
 	handler, err := web.New(store, c.Web)
@@ -79,11 +89,29 @@ func New(store queue.Store, c Config) (*Server, error) {
 func (s *Server) Close() { s.handler.Close() }
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if strings.HasPrefix(r.URL.Path+"/", s.prefix+"/") {
+		// http.StripPrefix would refuse a prefix that has escapes.
+		r = r.Clone(r.Context())
+		r.URL.Path = strings.TrimPrefix(r.URL.Path, s.prefix)
+	}
 	unrecovered(func() {
 		if !s.serveSession(w, r) {
+			s.allowUpload(w, r)
 			s.handler.ServeHTTP(w, r)
 		}
 	})
+}
+
+// allowUpload gives a client with full access time to send its body. Other
+// clients keep the short readTimeout, which also covers the requests that net/http
+// answers by itself, such as those with an unknown Expect header.
+func (s *Server) allowUpload(w http.ResponseWriter, r *http.Request) {
+	// net/http clears the deadline at the end of the body. Without a body it has
+	// already done so, and a new deadline would cancel the request when it expired.
+	if r.ContentLength != 0 && s.authorize(r) == web.ReadWrite {
+		// This fails only if the connection is closed.
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(uploadTimeout))
+	}
 }
 
 // unrecovered runs f in a new goroutine so that a panic ends the process.

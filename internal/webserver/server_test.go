@@ -3,9 +3,11 @@
 package webserver
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,22 +53,67 @@ func TestConnectionsAreBounded(t *testing.T) {
 	})
 }
 
-func TestSlowAnonymousBodiesDoNotBlockTheServer(t *testing.T) {
-	for _, target := range []string{"POST /v1/enqueue", "POST /session/open", "OPTIONS *"} {
+func TestSlowClientsDoNotBlockTheServer(t *testing.T) {
+	const headers = " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n"
+	const reader = "Authorization: Bearer " + readToken + "\r\n"
+	for sent, limit := range map[string]time.Duration{
+		"POST /v1/enqueue" + headers + "\r\n":                time.Second,
+		"POST /v1/enqueue" + headers + "Expect: foo\r\n\r\n": time.Second,
+		"POST /v1/enqueue" + headers + reader + "\r\n":       time.Second,
+		"POST /session/open" + headers + "\r\n":              time.Second,
+		"POST /session/link" + headers + reader + "\r\n":     time.Second,
+		"OPTIONS *" + headers + "\r\n":                       time.Second,
+		"POST /v1/enqueue" + headers:                         3 * time.Second,
+		"":                                                   3 * time.Second,
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newPipeListener()
-			newServer(t, nil, Config{}).serve(t, l)
-			for range DefaultMaxConnections {
+			newServer(t, nil, Config{MaxConnections: 4}).serve(t, l)
+			for range 4 {
 				conn := l.connect()
 				defer conn.Close()
-				fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\n", target)
+				fmt.Fprint(conn, sent)
 				go io.Copy(io.Discard, conn)
 			}
 			start := time.Now()
-			if status := l.post(t, "/v1/enqueue", message); status != 200 || time.Since(start) > time.Second {
-				t.Errorf("behind %s: got status %d after %s", target, status, time.Since(start))
+			if status := l.post(t, "/v1/enqueue", message); status != 200 || time.Since(start) > limit {
+				t.Errorf("behind %q: got status %d after %s", sent, status, time.Since(start))
 			}
 		})
+	}
+}
+
+func TestWorkerMaySendSlowlyAndThenWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newPipeListener()
+		newServer(t, nil, Config{}).serve(t, l)
+		conn := l.connect()
+		defer conn.Close()
+		const body = `{"queue":"q","lease_ms":1000,"wait_ms":25000}`
+		fmt.Fprint(conn, "POST /v1/claim HTTP/1.1\r\n")
+		time.Sleep(time.Second)
+		fmt.Fprintf(conn, "Host: localhost\r\nAuthorization: Bearer %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n", token, len(body))
+		time.Sleep(20 * time.Second)
+		go fmt.Fprint(conn, body)
+		start := time.Now()
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		check(t, err)
+		if response.StatusCode != 200 || time.Since(start) != 25*time.Second {
+			t.Errorf("got %s after %s, want 200 after 25s", response.Status, time.Since(start))
+		}
+	})
+}
+
+func TestPrefixComesFromTheURL(t *testing.T) {
+	s := newServer(t, nil, Config{URL: "https://example.com/my%20jobs/"})
+	for prefix, want := range map[string]int{"": 200, "/my%20jobs": 200, "/x": 404, "/my%20jobs/x": 404, "/my%20jobs/my%20jobs": 404} {
+		for endpoint, want := range map[string]int{"/v1/enqueue": want, "/session/link": want, "/v1%2Fenqueue": 404, "/session%2Flink": 404} {
+			r := request(prefix+endpoint, message, "Authorization", "Bearer "+token)
+			r.RequestURI = prefix + endpoint
+			if got := s.send(r).Code; got != want {
+				t.Errorf("%s: got %d, want %d", r.RequestURI, got, want)
+			}
+		}
 	}
 }
 

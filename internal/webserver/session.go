@@ -6,7 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"net/http"
-	"path"
+	"strings"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -91,8 +91,8 @@ func (s *Server) LoginLink(access web.Access) string {
 	return s.config.URL + "#login=" + s.sessions.newLink(access)
 }
 
-// serveSession answers a valid request to one of the endpoints below, under any
-// prefix, and otherwise returns false. Package web then refuses the request.
+// serveSession answers a valid request to one of the endpoints below, and
+// otherwise returns false. Package web then refuses the request.
 //
 //	POST /session/link[?read_only]  returns a login link for a bearer token
 //	POST /session/open              exchanges the link's secret for a session
@@ -100,8 +100,8 @@ func (s *Server) LoginLink(access web.Access) string {
 //
 // A session cannot make links, so logging out ends all access of that browser.
 func (s *Server) serveSession(w http.ResponseWriter, r *http.Request) bool {
-	dir, action := path.Split(r.URL.Path)
-	if r.Method != http.MethodPost || path.Base(dir) != "session" {
+	escaped := r.URL.RawPath != "" && !strings.HasSuffix(r.URL.RawPath, r.URL.Path)
+	if r.Method != http.MethodPost || escaped {
 		return false
 	}
 	var response struct {
@@ -109,8 +109,8 @@ func (s *Server) serveSession(w http.ResponseWriter, r *http.Request) bool {
 		Session string `json:"session,omitempty"`
 	}
 	ok := false
-	switch action {
-	case "link":
+	switch r.URL.Path {
+	case "/session/link":
 		access := s.tokenAccess(r)
 		if r.URL.Query().Has("read_only") {
 			access = min(access, web.ReadOnly)
@@ -119,14 +119,15 @@ func (s *Server) serveSession(w http.ResponseWriter, r *http.Request) bool {
 		if ok {
 			response.Link = s.LoginLink(access)
 		}
-	case "open":
+	case "/session/open":
 		response.Session, ok = s.sessions.open(r.Header.Get(sessionHeader))
-	case "close":
+	case "/session/close":
 		ok = s.sessions.close(r.Header.Get(sessionHeader))
 	}
 	if !ok {
 		return false
 	}
+	w.Header().Set("Connection", "close") // do not wait for a body or another request
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	_ = json.NewEncoder(w).Encode(response) // fails only if the client is gone

@@ -123,6 +123,12 @@ func WriteError(w http.ResponseWriter, code, text string) {
 	writeJSON(w, ownCodes[code], errorLine{Error: text, Code: code})
 }
 
+// WriteNoRoute writes the response to an unknown path.
+func WriteNoRoute(w http.ResponseWriter) {
+	WriteError(w, "no_route", "no such endpoint; see openapi.json. To serve under a prefix, "+
+		"set web.Options.Prefix or use http.StripPrefix; for holdfast serve, set --url")
+}
+
 // resolve calls [uncertain.Resolve] on the server's store.
 func (s *Server) resolve(ctx context.Context, err error) (*queue.UncertainError, error) {
 	return uncertain.Resolve(ctx, s.Store, err)
@@ -139,7 +145,7 @@ func (p *jsonErrorWriter) WriteHeader(status int) {
 		switch status {
 		case http.StatusNotFound:
 			p.replaced = true
-			WriteError(p.ResponseWriter, "no_route", "no such endpoint; see openapi.json")
+			WriteNoRoute(p.ResponseWriter)
 			return
 		case http.StatusMethodNotAllowed:
 			p.replaced = true

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -26,6 +27,9 @@ const defaultListen = "127.0.0.1:7340"
 
 // maxConnections exceeds the usual file descriptor limit.
 const maxConnections = 1 << 16
+
+// ownPath matches a URL whose path the server could not tell from an endpoint.
+var ownPath = regexp.MustCompile(`^[^/]*//[^/]*/(v1|assets|session|metrics|healthz|openapi\.json)(/|$)`)
 
 // serveFlags holds the command's flags.
 type serveFlags struct {
@@ -71,6 +75,10 @@ server is down, and would receive their token.`,
 				return clierr.Usagef("--listen is empty: name the address")
 			case set("url") && !validURL(f.url):
 				return clierr.Usagef("--url must be an http or https address without a password, query or fragment")
+			case ownPath.MatchString(f.url):
+				return clierr.Usagef("the path of --url begins like one of the server's own: choose another, such as /jobs/")
+			case set("url") && f.metricsOpen:
+				return clierr.Usagef("--metrics-open would publish the metrics at --url: use --read-token-file instead")
 			case set("unix") && f.unix == "":
 				return clierr.Usagef("--unix is empty: name the socket")
 			case f.connections < 2 || f.connections > maxConnections:
@@ -99,12 +107,12 @@ server is down, and would receive their token.`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.listen, "listen", defaultListen, "loopback `ADDRESS` to listen on; port 0 picks a free port")
 	flags.StringVar(&f.unix, "unix", "", "`PATH` of the Unix socket; without --listen, open no port (default: the token file plus .sock)")
-	flags.StringVar(&f.url, "url", "", "the dashboard's `URL` behind a proxy or tunnel, for login links")
+	flags.StringVar(&f.url, "url", "", "the dashboard's `URL` behind a proxy or tunnel, for login links and the path prefix")
 	tokenFileFlag(flags, &f.tokenFile)
 	flags.StringVar(&f.readTokenFile, "read-token-file", "", "`FILE` with a second token that can only read")
 	status.MaxWaitFlag(flags, &f.maxWait)
 	flags.IntVar(&f.connections, "max-connections", webserver.DefaultMaxConnections, "accept `N` connections each on the port and the socket; half may wait for messages")
-	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "serve /metrics without a token")
+	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "serve /metrics without a token, also to anyone who reaches the port through a proxy")
 	flags.DurationVar(&f.collectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
 	return cmd
 }

@@ -175,6 +175,8 @@ func TestServeRefuses(t *testing.T) {
 		{clierr.ExitUsage, "usage", []string{"--token-file", ""}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--read-token-file", token}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--url", "example.com/jobs"}},
+		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--url", "https://example.com/v1/"}},
+		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--url", "https://example.com/", "--metrics-open"}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--unix", ""}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--unix", "s", "--metrics-open"}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "extra"}},
