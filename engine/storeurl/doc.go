@@ -11,7 +11,9 @@
 // and the differences between the engines.
 //
 // For SQLite the program must import a driver; see [Options]. A missing database
-// file is created with mode 0600.
+// file is created with mode 0600, or 0660 in a directory that its group can write.
+// If the directory's owner or group might be unable to write the new file, it is
+// not created, and the error wraps fs.ErrPermission.
 //
 // Importing this package links all three engines. A program that needs only one
 // should import that engine instead. The build tag holdfast_lite omits SQLite

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -30,7 +31,7 @@ func openSQLite(ctx context.Context, m mode, path string, o *Options) (queue.Sto
 		return nil, err
 	}
 	if m != openExisting {
-		if err := createDatabaseFile(path); err != nil {
+		if err := emptyfile.Create(path, shareLikeDirectory); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
@@ -109,22 +110,51 @@ func sqliteDriver(name string) (string, error) {
 	return "", &queue.FieldError{Field: "SQLiteDriver", Reason: reason, Err: queue.ErrInvalid}
 }
 
-// createDatabaseFile creates a missing database with mode 0600. Root gives it to
-// the owner of the directory, who could not use it otherwise.
-func createDatabaseFile(path string) error {
-	return emptyfile.Create(path, func(f *os.File) error {
-		if os.Geteuid() != 0 {
-			return nil
-		}
-		dir, err := os.Stat(filepath.Dir(path))
-		if err != nil {
+// shareLikeDirectory makes a new database writable for the owner of its directory,
+// and for the group if that can write the directory: the application may be
+// either. In a sticky directory such as /tmp, users keep their files to themselves.
+func shareLikeDirectory(f *os.File) error {
+	if runtime.GOOS == "android" { // an app is a single user
+		return nil
+	}
+	dir, err := os.Stat(filepath.Dir(f.Name()))
+	if err != nil {
+		return err
+	}
+	uid, gid := emptyfile.Owner(dir)
+	if os.Geteuid() == 0 && uid != 0 {
+		if err := f.Chown(uid, gid); err != nil {
 			return err
 		}
-		if uid, gid := emptyfile.Owner(dir); uid != 0 {
-			return f.Chown(uid, gid)
-		}
+	}
+	if dir.Mode()&fs.ModeSticky != 0 {
 		return nil
-	})
+	}
+	const groupWrite, otherWrite = 0o020, 0o002
+	forGroup := dir.Mode()&groupWrite != 0
+	if forGroup && f.Chown(-1, gid) == nil {
+		_ = f.Chmod(0o660) // the result is checked below
+	}
+	created, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	newUID, newGID := emptyfile.Owner(created)
+	shared := newGID == gid && created.Mode()&groupWrite != 0
+	switch {
+	case created.Mode()&otherWrite != 0: // the filesystem has one mode for all files
+		return nil
+	case forGroup && !shared && dir.Mode()&otherWrite == 0:
+		return cannotShare(fmt.Sprintf("group %d", gid))
+	case uid == newUID, uid == 0, shared && emptyfile.IsMember(uid, gid):
+		return nil
+	}
+	return cannotShare(fmt.Sprintf("user %d", uid))
+}
+
+func cannotShare(owner string) error {
+	return fmt.Errorf("the directory belongs to %s, which might be unable to write a database that this user creates; "+
+		"create it as %[1]s or as root, or first create an empty file with the permissions that you want: %w", owner, fs.ErrPermission)
 }
 
 func checkDatabaseFile(path string) error {

@@ -16,9 +16,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/user"
-	"slices"
-	"strconv"
 	"sync/atomic"
 
 	ncruces "github.com/ncruces/go-sqlite3/driver"
@@ -39,6 +36,9 @@ func init() {
 type sharingDriver struct{}
 
 func (sharingDriver) Open(uri string) (driver.Conn, error) {
+	// Connecting may recover the log, under the write lock.
+	startWriting()
+	defer writing.RUnlock()
 	c, err := new(ncruces.SQLite).Open(uri + "&vfs=" + Name)
 	if err != nil {
 		if cause := lastRefusal.Swap(nil); cause != nil {
@@ -89,24 +89,26 @@ func shareLike(database string, f *os.File) error {
 	if f.Chown(uid, gid) == nil {
 		return nil
 	}
-	const groupBits, otherBits = 0o060, 0o006
-	sameGroup := f.Chown(-1, gid) == nil
+	_ = f.Chown(-1, gid) // the result is checked below
+	created, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	const groupWrite, otherWrite = 0o020, 0o002
+	newUID, newGID := emptyfile.Owner(created)
+	forGroup := mode&groupWrite != 0
 	switch {
-	case uid == os.Geteuid(), mode&otherBits == otherBits:
+	case mode&otherWrite != 0:
 		return nil
-	case sameGroup && mode&groupBits == groupBits && (uid == 0 || isMember(uid, gid)):
+	case forGroup && newGID != gid:
+		return refusal(fmt.Sprintf("group %d", gid))
+	case newUID == uid, forGroup && (uid == 0 || emptyfile.IsMember(uid, gid)):
 		return nil
 	}
-	return fmt.Errorf("the database belongs to user %d, who could not write the files that this command would create beside it; "+
-		"run the command as that user or as root, or while the application has the database open: %w", uid, fs.ErrPermission)
+	return refusal(fmt.Sprintf("user %d", uid))
 }
 
-// isMember reports whether a user is known to be in a group.
-func isMember(uid, gid int) bool {
-	u, err := user.LookupId(strconv.Itoa(uid))
-	if err != nil {
-		return false
-	}
-	groups, err := u.GroupIds()
-	return err == nil && slices.Contains(groups, strconv.Itoa(gid))
+func refusal(writer string) error {
+	return fmt.Errorf("%s can write the database, but could not write the files that this command would create beside it; "+
+		"run the command as %[1]s or as root, or while the application has the database open: %w", writer, fs.ErrPermission)
 }

@@ -172,20 +172,23 @@ func (d Driver) testSuspended(t *testing.T, c command) {
 	s := openStore(t, db, patient)
 	cmd := c.on(path, "enqueue", "q", "--ndjson")
 	cmd.Stdin = strings.NewReader(strings.Repeat("1\n", 10_000_000))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an orphaned group ignores these signals
 	must(t, cmd.Start())
 	defer cmd.Wait()
 	defer cmd.Process.Kill()
 	must(t, s.WaitDue(t.Context(), "q"))
-	must(t, cmd.Process.Signal(syscall.SIGTSTP))
-	var status syscall.WaitStatus
-	must(t, errOf(syscall.Wait4(cmd.Process.Pid, &status, syscall.WUNTRACED, nil)))
-	if !status.Stopped() {
-		t.Fatalf("the command has ended with status %#x", status)
-	}
-	must(t, errOf(db.Exec("BEGIN IMMEDIATE; COMMIT")))
+	for _, signal := range []syscall.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU} {
+		must(t, cmd.Process.Signal(signal))
+		var status syscall.WaitStatus
+		must(t, errOf(syscall.Wait4(cmd.Process.Pid, &status, syscall.WUNTRACED, nil)))
+		if status.Exited() || status.Signaled() || status.StopSignal() == signal {
+			t.Fatalf("%v: got status %#x, want the command to stop itself", signal, status)
+		}
+		must(t, errOf(db.Exec("BEGIN IMMEDIATE; COMMIT")))
 
-	// It goes on after SIGCONT.
-	must(t, errOf(s.Clear(t.Context(), "q", queue.ClearOptions{})))
-	must(t, cmd.Process.Signal(syscall.SIGCONT))
-	must(t, s.WaitDue(t.Context(), "q"))
+		// It goes on after SIGCONT.
+		must(t, errOf(s.Clear(t.Context(), "q", queue.ClearOptions{})))
+		must(t, cmd.Process.Signal(syscall.SIGCONT))
+		must(t, s.WaitDue(t.Context(), "q"))
+	}
 }

@@ -40,6 +40,7 @@ func (d Driver) testOtherUsers(t *testing.T, c command) {
 		"owner outside of the group":  {application, 0o660, colleague, false},
 		"group of root's database":    {0, 0o660, colleague, true},
 		"owner of a group's database": {visitor, 0o660, colleague, true},
+		"owner who is no member":      {visitor, 0o660, stranger, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(publicDir(t, 0o777), "app.db")
@@ -52,12 +53,33 @@ func (d Driver) testOtherUsers(t *testing.T, c command) {
 			wantWritable(t, path)
 		})
 	}
-	t.Run("created by root", func(t *testing.T) {
-		path := filepath.Join(publicDir(t, 0o700), "app.db")
-		must(t, os.Chown(filepath.Dir(path), application, application))
-		c.run(t, path, "init")
-		wantWritable(t, path)
-	})
+	for name, test := range map[string]struct {
+		owner int // of the directory; its group is the application's
+		mode  os.FileMode
+		user  *syscall.Credential
+		works bool
+	}{
+		"root":                               {application, 0o700, root, true},
+		"root for a group":                   {0, 0o775 | os.ModeSetgid, root, true},
+		"member":                             {0, 0o775, colleague, true},
+		"member in another user's directory": {application, 0o775, colleague, false},
+		"owner who is no member":             {visitor, 0o775, stranger, false},
+	} {
+		t.Run("created by "+name, func(t *testing.T) {
+			dir := publicDir(t, test.mode)
+			must(t, os.Chown(dir, test.owner, application))
+			path := filepath.Join(dir, "app.db")
+			create := c.on(path, "init")
+			create.SysProcAttr = &syscall.SysProcAttr{Credential: test.user}
+			if out, err := create.CombinedOutput(); (err == nil) != test.works {
+				t.Errorf("init returned %v, want it to work: %v\n%s", err, test.works, out)
+			}
+			if files, _ := os.ReadDir(dir); !test.works && len(files) != 0 {
+				t.Errorf("the refused command left %v", files)
+			}
+			wantWritable(t, path)
+		})
+	}
 }
 
 func wantWritable(t *testing.T, path string) {
