@@ -70,7 +70,7 @@ func TestImport(t *testing.T) {
 	if !i.Closed() || !again.Closed() {
 		t.Error("not closed")
 	}
-	want := []filestore.ImportInfo{{filestore.ImportToken(x), "mail", true}}
+	want := []filestore.ImportInfo{{Token: filestore.ImportToken(x), Queue: "mail", Closed: true}}
 	if got, err := filestore.Of(s).Imports(ctx); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("remembered %+v, %v", got, err)
 	}

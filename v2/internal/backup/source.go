@@ -48,9 +48,9 @@ func (d dirSource) read(e entry, f func(io.Reader) error) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return missing(e.path())
 	case errors.Is(err, fsguard.ErrLinked):
-		return &Error{e.path(), "has more than one hard link; restore from a copy made with cp -r", err}
+		return &Error{Entry: e.path(), Reason: "has more than one hard link; restore from a copy made with cp -r", Err: err}
 	case errors.Is(err, queue.ErrUnsafe):
-		return &Error{e.path(), err.Error(), err}
+		return &Error{Entry: e.path(), Reason: err.Error(), Err: err}
 	case err != nil: // an I/O error does not mean that the backup is bad
 		return fmt.Errorf("opening %s in the backup: %w", e.path(), err)
 	}
@@ -103,7 +103,7 @@ func (t tarSource) read(e entry, f func(io.Reader) error) error {
 
 func tarError(e entry, err error) error {
 	if disk.IsAny(err, tar.ErrHeader, tar.ErrFieldTooLong, io.ErrUnexpectedEOF) {
-		return &Error{e.path(), "the tar stream is truncated or invalid: " + err.Error(), err}
+		return &Error{Entry: e.path(), Reason: "the tar stream is truncated or invalid: " + err.Error(), Err: err}
 	}
 	return err
 }

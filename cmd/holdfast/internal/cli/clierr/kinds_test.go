@@ -19,8 +19,8 @@ import (
 	"testing"
 
 	"example.com/holdfast/cmd/holdfast/internal/listen"
-	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/errcode"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
