@@ -29,16 +29,6 @@ func child(t *testing.T, role string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// runChild runs a role to its end and fails the test if it did not exit with 0.
-func runChild(t *testing.T, role string, args ...string) string {
-	t.Helper()
-	out, err := child(t, role, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("role %s %q: %v\n%s", role, args, err, out)
-	}
-	return string(out)
-}
-
 var skip = testrun.Skip
 
 var systems = []struct {
@@ -52,26 +42,6 @@ func each(t *testing.T, test func(t *testing.T, fsys FS)) {
 	for _, s := range systems {
 		t.Run(s.name, func(t *testing.T) { test(t, s.fsys) })
 	}
-}
-
-// system returns the named implementation.
-func system(name string) FS {
-	for _, s := range systems {
-		if s.name == name {
-			return s.fsys
-		}
-	}
-	panic("no system " + name)
-}
-
-// nameOf is the inverse of system.
-func nameOf(fsys FS) string {
-	for _, s := range systems {
-		if s.fsys == fsys {
-			return s.name
-		}
-	}
-	panic("an unknown system")
 }
 
 func handleOf(d Dir) *dirHandle { return d.(interface{ base() *dirHandle }).base() }

@@ -296,7 +296,7 @@ func checkResolve(s *holdfast.Store, j *explore.Journal, found int) error {
 			return fmt.Errorf("resolve: %w", err)
 		}
 		if is := key == storetest.StepKey(found-1); is != committed {
-			return fmt.Errorf("Resolve of %s returned %v, but %d steps were committed", key, committed, found)
+			return fmt.Errorf("resolving %s returned %v, but %d steps were committed", key, committed, found)
 		}
 	}
 	return nil
