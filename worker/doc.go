@@ -3,7 +3,7 @@
 //
 //	err := worker.Run(ctx, queue.New[Mail](store, "mail"), send, worker.Options{})
 //
-// [Run] blocks until ctx is cancelled. Use a [Group] for several queues, a
+// [Run] blocks until ctx is cancelled. Use a [Pool] for several queues, a
 // [Router] for several kinds of message, and [Try] to test a [Handler].
 //
 // # Guarantees

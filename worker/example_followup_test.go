@@ -26,17 +26,17 @@ func Example_followUp() {
 	}
 	go stopWhenComplete(ctx, store, stop)
 
-	g := worker.NewGroup(store, worker.Options{Logger: quick.Logger})
-	worker.Add(g, orders, func(_ context.Context, m *queue.Received[string]) error {
+	pool := worker.NewPool(store, worker.Options{Logger: quick.Logger})
+	worker.Add(pool, orders, func(_ context.Context, m *queue.Received[string]) error {
 		fmt.Println("packing", m.Value)
 		m.OnAck(mails.Change(m.Value+" are on their way", queue.EnqueueOptions{ID: m.Receipt.ID}))
 		return nil
 	}, worker.Options{Retry: quick.Retry})
-	worker.Add(g, mails, func(_ context.Context, m *queue.Received[string]) error {
+	worker.Add(pool, mails, func(_ context.Context, m *queue.Received[string]) error {
 		fmt.Println("mail of", m.Receipt.ID+":", m.Value)
 		return nil
 	}, worker.Options{Retry: quick.Retry})
-	fmt.Println("ended:", g.Run(ctx))
+	fmt.Println("ended:", pool.Run(ctx))
 	// Output:
 	// packing two hats
 	// mail of order-7: two hats are on their way

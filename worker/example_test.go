@@ -86,13 +86,13 @@ func ExampleTry() {
 }
 
 // Four handlers share the queues, and urgent messages have priority.
-func ExampleGroup() {
+func ExamplePool() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	store := memory.New(nil)
-	g := worker.NewGroup(store, worker.Options{Concurrency: 4, Logger: slog.New(slog.DiscardHandler)})
-	worker.Add(g, queue.New[Mail](store, "urgent"), send, worker.Options{})
-	worker.Add(g, queue.New[string](store, "log"), func(_ context.Context, m *queue.Received[string]) error {
+	pool := worker.NewPool(store, worker.Options{Concurrency: 4, Logger: slog.New(slog.DiscardHandler)})
+	worker.Add(pool, queue.New[Mail](store, "urgent"), send, worker.Options{})
+	worker.Add(pool, queue.New[string](store, "log"), func(_ context.Context, m *queue.Received[string]) error {
 		fmt.Println(m.Value)
 		cancel()
 		return nil
@@ -100,7 +100,7 @@ func ExampleGroup() {
 	if _, err := queue.New[string](store, "log").Enqueue(ctx, "nothing urgent", queue.EnqueueOptions{}); err != nil {
 		log.Fatal(err)
 	}
-	if err := g.Run(ctx); err != nil {
+	if err := pool.Run(ctx); err != nil {
 		log.Fatal(err)
 	}
 	// Output: nothing urgent

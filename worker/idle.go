@@ -25,14 +25,14 @@ import (
 // that has snoozed is not handled again in the same call. And StoreFailures also
 // limits the failures that Run waits out, such as an unreachable server.
 func RunUntilIdle[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) (next time.Time, err error) {
-	g := NewGroup(q.Store(), o)
-	Add(g, q, h, Options{})
-	return g.RunUntilIdle(ctx)
+	p := NewPool(q.Store(), o)
+	Add(p, q, h, Options{})
+	return p.RunUntilIdle(ctx)
 }
 
-// RunUntilIdle is [RunUntilIdle] for the queues of the group.
-func (g *Group) RunUntilIdle(ctx context.Context) (next time.Time, err error) {
-	w, err := g.newWorker(ctx)
+// RunUntilIdle is [RunUntilIdle] for the queues of the pool.
+func (p *Pool) RunUntilIdle(ctx context.Context) (next time.Time, err error) {
+	w, err := p.newWorker(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}

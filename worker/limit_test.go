@@ -18,7 +18,7 @@ func TestLimitedQueueIsNotPolled(t *testing.T) {
 			s.enqueue("elsewhere", "a")
 			held := must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: queue.NoDeadline}))
 			s.put("low", "b", "")
-			w := s.group(Options{}, []string{"mail", "low"})
+			w := s.pool(Options{}, []string{"mail", "low"})
 			s.pass(time.Minute)
 			s.tap.takeCalls()
 			before := must(s.store.Status(t.Context(), queue.StatusOptions{}))
@@ -45,7 +45,7 @@ func TestLimitedQueueStarvesNoOther(t *testing.T) {
 			return nil
 		}
 		s.enqueue("first")
-		w := s.group(Options{Concurrency: 8}, []string{"mail", "low"})
+		w := s.pool(Options{Concurrency: 8}, []string{"mail", "low"})
 		s.pass(6500 * time.Millisecond)
 		held := must(s.store.Update(t.Context(),
 			queue.EnqueueChange{Queue: "mail", Message: queue.Message{Payload: []byte("1")}}, queue.ClaimChange{Queue: "mail"},

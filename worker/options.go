@@ -13,9 +13,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Options configures [Run] or a [Group]. The zero value is valid.
+// Options configures [Run] or a [Pool]. The zero value is valid.
 //
-// In a group, Lease, Timeout, Retry, Fair, Weight and Middleware may differ
+// In a pool, Lease, Timeout, Retry, Fair, Weight and Middleware may differ
 // between queues; see [Add]. The other fields apply to all queues together.
 type Options struct {
 	// Concurrency is how many handlers run at once, 1000 at most. Zero: 1.
@@ -62,8 +62,8 @@ type Options struct {
 	// Fair rotates over keys; see queue.ClaimOptions. False: oldest first.
 	Fair bool
 
-	// Weight is a queue's share of a group's free slots while other queues have
-	// messages due too. If no queue of the group has a weight, a queue is served
+	// Weight is a queue's share of a pool's free slots while other queues have
+	// messages due too. If no queue of the pool has a weight, a queue is served
 	// only when those added before it have nothing due. Otherwise, zero: 1.
 	Weight int
 
@@ -112,7 +112,7 @@ func (s hooks) checked() hooks {
 	return s
 }
 
-// forQueue returns the options of one queue of a group: those of the group,
+// forQueue returns the options of one queue of a pool: those of the pool,
 // with the fields that own sets. It refuses a field that applies to the whole
 // worker.
 func (o Options) forQueue(own Options) (Options, error) {
@@ -120,7 +120,7 @@ func (o Options) forQueue(own Options) (Options, error) {
 	for i := range rest.NumField() {
 		name := rest.Type().Field(i).Name
 		if !rest.Field(i).IsZero() && !slices.Contains(queueFields, name) {
-			return o, &queue.FieldError{Field: name, Reason: "applies to the whole group; pass it to NewGroup", Err: queue.ErrInvalid}
+			return o, &queue.FieldError{Field: name, Reason: "applies to the whole pool; pass it to NewPool", Err: queue.ErrInvalid}
 		}
 	}
 	o.Lease = cmp.Or(own.Lease, o.Lease)
@@ -133,7 +133,7 @@ func (o Options) forQueue(own Options) (Options, error) {
 }
 
 // queueFields are the fields of Options that may differ between the queues of
-// a group.
+// a pool.
 var queueFields = []string{"Lease", "Timeout", "Retry", "Fair", "Weight", "Middleware"}
 
 // checked validates the options and fills in the defaults.

@@ -27,7 +27,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-func TestQueueOptionsReplaceThoseOfTheGroup(t *testing.T) {
+func TestQueueOptionsReplaceThoseOfThePool(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		tag := func(text string) []Middleware {
 			return []Middleware{func(next Handler[json.RawMessage]) Handler[json.RawMessage] {
@@ -43,13 +43,13 @@ func TestQueueOptionsReplaceThoseOfTheGroup(t *testing.T) {
 		}
 		s.put("plain", "a", "")
 		s.put("own", "b", "")
-		g := NewGroup(s.tap, s.options(Options{Lease: 5 * time.Second, Middleware: tag("group")}))
-		Add(g, queue.New[string](s.tap, "plain"), h, Options{})
-		Add(g, queue.New[string](s.tap, "own"), h, Options{Lease: 9 * time.Second, Middleware: tag("queue")})
-		w := s.run(g.Run)
+		pool := NewPool(s.tap, s.options(Options{Lease: 5 * time.Second, Middleware: tag("pool")}))
+		Add(pool, queue.New[string](s.tap, "plain"), h, Options{})
+		Add(pool, queue.New[string](s.tap, "own"), h, Options{Lease: 9 * time.Second, Middleware: tag("queue")})
+		w := s.run(pool.Run)
 		s.pass(time.Second)
 		w.wantStop()
-		want(t, "calls", s.noted(), []string{"group", "5s", "group", "queue", "9s"})
+		want(t, "calls", s.noted(), []string{"pool", "5s", "pool", "queue", "9s"})
 	})
 }
 

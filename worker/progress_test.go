@@ -146,10 +146,10 @@ func TestFailingReapDoesNotStopOtherQueues(t *testing.T) {
 			}
 			return nil
 		}
-		g := NewGroup(s.tap, s.options(Options{}))
-		Add(g, queue.New[string](s.tap, "other"), succeed, Options{Retry: RetryPolicy{MaxExpiries: 3}})
-		Add(g, queue.New[string](s.tap, "mail"), succeed, Options{})
-		w := s.run(g.Run)
+		pool := NewPool(s.tap, s.options(Options{}))
+		Add(pool, queue.New[string](s.tap, "other"), succeed, Options{Retry: RetryPolicy{MaxExpiries: 3}})
+		Add(pool, queue.New[string](s.tap, "mail"), succeed, Options{})
+		w := s.run(pool.Run)
 		s.pass(2 * queue.DefaultLease)
 		s.wantCounters("claimed 2, completed 1, reaped 1")
 		w.wantStop()

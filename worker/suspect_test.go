@@ -90,11 +90,11 @@ func (s *fixture) crashRepeatedly(maxExpiries uint64, keys int, crashAfter time.
 		}
 		o := s.options(Options{Concurrency: 8})
 		o.Weight = 1
-		g := NewGroup(store, o)
+		pool := NewPool(store, o)
 		for _, name := range names {
-			Add(g, queue.New[string](store, name), h, Options{Retry: RetryPolicy{MaxExpiries: maxExpiries}})
+			Add(pool, queue.New[string](store, name), h, Options{Retry: RetryPolicy{MaxExpiries: maxExpiries}})
 		}
-		w := s.run(g.Run)
+		w := s.run(pool.Run)
 		select {
 		case <-dead:
 		case <-time.After(50 * crashAfter):

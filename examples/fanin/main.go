@@ -57,13 +57,13 @@ func run(ctx context.Context, url string) (int, error) {
 	}
 
 	// The workers could also run in other processes.
-	group := worker.NewGroup(store, worker.Options{Concurrency: 4, CollectEvery: time.Hour})
-	worker.Add(group, queue.New[Range](store, "parts"), count, worker.Options{})
-	worker.Add(group, queue.New[struct{}](store, "totals"), sum, worker.Options{})
+	pool := worker.NewPool(store, worker.Options{Concurrency: 4, CollectEvery: time.Hour})
+	worker.Add(pool, queue.New[Range](store, "parts"), count, worker.Options{})
+	worker.Add(pool, queue.New[struct{}](store, "totals"), sum, worker.Options{})
 	ctx, stop := context.WithCancel(ctx)
 	stopped := make(chan error)
 	go func() {
-		err := group.Run(ctx)
+		err := pool.Run(ctx)
 		stop()
 		stopped <- err
 	}()

@@ -86,7 +86,7 @@ func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
 	if v.weighted {
 		weight = 1
 	}
-	g := worker.NewGroup(store, worker.Options{
+	g := worker.NewPool(store, worker.Options{
 		Concurrency: v.concurrency, Weight: weight,
 		ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger,
 	})

@@ -19,94 +19,94 @@ import (
 // keeps failing, and an *[UnsettledError] if claims remain. It may be called
 // again.
 func Run[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) error {
-	g := NewGroup(q.Store(), o)
-	Add(g, q, h, Options{})
-	return g.Run(ctx)
+	p := NewPool(q.Store(), o)
+	Add(p, q, h, Options{})
+	return p.Run(ctx)
 }
 
-// A Group consumes several queues of one store under one concurrency limit.
-// Create it with [NewGroup], call [Add] for each queue, and then run it.
-type Group struct {
+// A Pool consumes several queues of one store under one concurrency limit.
+// Create it with [NewPool], call [Add] for each queue, and then run it.
+type Pool struct {
 	store   queue.Store
 	o       Options
 	sources []source
 	err     error // first error from Add
 }
 
-// NewGroup returns an empty group. [Group.Run] validates the options.
-func NewGroup(store queue.Store, o Options) *Group { return &Group{store: store, o: o} }
+// NewPool returns an empty pool. [Pool.Run] validates the options.
+func NewPool(store queue.Store, o Options) *Pool { return &Pool{store: store, o: o} }
 
-// Add adds a queue to a group that is not running yet. Unless a queue has a
+// Add adds a queue to a pool that is not running yet. Unless a queue has a
 // Weight, earlier queues have priority.
 //
-// o may set Lease, Timeout, Retry, Fair and Weight, which replace the group's
-// values, and Middleware, which runs inside the group's. [Group.Run] reports
+// o may set Lease, Timeout, Retry, Fair and Weight, which replace the pool's
+// values, and Middleware, which runs inside the pool's. [Pool.Run] reports
 // any other field, and other invalid arguments, as queue.ErrInvalid.
-func Add[T any](g *Group, q queue.Queue[T], h Handler[T], o Options) {
+func Add[T any](p *Pool, q queue.Queue[T], h Handler[T], o Options) {
 	s := source{name: q.Name(), o: o}
 	if h != nil {
 		s.run = typed(q, h)
 	}
-	if err := g.add(s, q.Store()); err != nil && g.err == nil {
-		g.err = fmt.Errorf("queue %q: %w", q.Name(), err)
+	if err := p.add(s, q.Store()); err != nil && p.err == nil {
+		p.err = fmt.Errorf("queue %q: %w", q.Name(), err)
 	}
 }
 
-// Run is [Run] for the queues of the group.
-func (g *Group) Run(ctx context.Context) error {
-	w, err := g.newWorker(ctx)
+// Run is [Run] for the queues of the pool.
+func (p *Pool) Run(ctx context.Context) error {
+	w, err := p.newWorker(ctx)
 	if err != nil {
 		return err
 	}
 	return w.run(ctx)
 }
 
-// newWorker validates the group and returns the state for one run.
-func (g *Group) newWorker(ctx context.Context) (*worker, error) {
-	o, err := g.o.checked()
+// newWorker validates the pool and returns the state for one run.
+func (p *Pool) newWorker(ctx context.Context) (*worker, error) {
+	o, err := p.o.checked()
 	if err != nil {
 		return nil, err
 	}
-	if g.err != nil {
-		return nil, g.err
+	if p.err != nil {
+		return nil, p.err
 	}
 	o.hooks = o.hooks.from(ctx)
-	if len(g.sources) == 0 {
-		return nil, fmt.Errorf("the group has no queue; call Add: %w", queue.ErrInvalid)
+	if len(p.sources) == 0 {
+		return nil, fmt.Errorf("the pool has no queue; call Add: %w", queue.ErrInvalid)
 	}
-	sources := slices.Clone(g.sources)
+	sources := slices.Clone(p.sources)
 	for i, s := range sources {
 		sources[i].run, err = wrap(s.run, s.o.Middleware)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return newWorker(ctx, g.store, sources, o), nil
+	return newWorker(ctx, p.store, sources, o), nil
 }
 
-func (g *Group) add(s source, store queue.Store) error {
+func (p *Pool) add(s source, store queue.Store) error {
 	switch {
-	case store == nil || g.store == nil:
+	case store == nil || p.store == nil:
 		return fmt.Errorf("the store is nil: %w", queue.ErrInvalid)
-	case !same(store, g.store):
-		return fmt.Errorf("it belongs to a different store from the group: %w", queue.ErrInvalid)
+	case !same(store, p.store):
+		return fmt.Errorf("it belongs to a different store from the pool: %w", queue.ErrInvalid)
 	case s.run == nil:
 		return fmt.Errorf("the handler is nil: %w", queue.ErrInvalid)
 	}
 	if err := rules.CheckQueue(s.name); err != nil {
 		return err
 	}
-	for _, other := range g.sources {
+	for _, other := range p.sources {
 		if other.name == s.name {
-			return fmt.Errorf("already added to the group: %w", queue.ErrInvalid)
+			return fmt.Errorf("already added to the pool: %w", queue.ErrInvalid)
 		}
 	}
 	var err error
-	s.o, err = g.o.forQueue(s.o)
+	s.o, err = p.o.forQueue(s.o)
 	if err != nil {
 		return err
 	}
-	g.sources = append(g.sources, s)
+	p.sources = append(p.sources, s)
 	return nil
 }
 
@@ -116,10 +116,10 @@ func same(a, b queue.Store) bool {
 	return reflect.TypeOf(a) == reflect.TypeOf(b) && (!reflect.TypeOf(a).Comparable() || a == b)
 }
 
-// A source is one queue of a group, without its type parameter.
+// A source is one queue of a pool, without its type parameter.
 type source struct {
 	name string
-	o    Options // the group's, with the queue's own fields
+	o    Options // the pool's, with the queue's own fields
 	run  rawHandler
 
 	// Owned by the loop.

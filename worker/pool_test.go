@@ -12,33 +12,33 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// group runs a group whose handlers record "queue/id" and take one second.
-func (s *fixture) group(o Options, names []string, weights ...int) *runningWorker {
+// pool runs a pool whose handlers record "queue/id" and take one second.
+func (s *fixture) pool(o Options, names []string, weights ...int) *runningWorker {
 	p := s.options(Options{Concurrency: o.Concurrency})
 	o.Observe, o.Logger = p.Observe, p.Logger
 	if o.hooks.draw == nil {
 		o.hooks = p.hooks
 	}
-	g := NewGroup(s.tap, o)
+	pool := NewPool(s.tap, o)
 	for i, name := range names {
 		qo := Options{}
 		if weights != nil {
 			qo.Weight = weights[i]
 		}
-		Add(g, queue.New[string](s.tap, name), func(ctx context.Context, m *queue.Received[string]) error {
+		Add(pool, queue.New[string](s.tap, name), func(ctx context.Context, m *queue.Received[string]) error {
 			s.note(name + "/" + m.Value)
 			return sleep(ctx, time.Second)
 		}, qo)
 	}
-	return s.run(g.Run)
+	return s.run(pool.Run)
 }
 
-func TestStrictGroup(t *testing.T) {
+func TestStrictPool(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		for i := range 3 {
 			s.put("low", fmt.Sprint(i), "")
 		}
-		w := s.group(Options{}, []string{"high", "low"})
+		w := s.pool(Options{}, []string{"high", "low"})
 		s.pass(1500 * time.Millisecond) // low/1 is running
 		s.put("high", "0", "")
 		s.put("high", "1", "")
@@ -47,23 +47,23 @@ func TestStrictGroup(t *testing.T) {
 		w.wantStop()
 		for _, call := range s.tap.takeCalls() {
 			if strings.Count(call, "claim") > 1 {
-				t.Errorf("a strict group claimed from two queues at once: %s", call)
+				t.Errorf("a strict pool claimed from two queues at once: %s", call)
 			}
 		}
 	})
 }
 
-// An idle group uses one WaitDue call and one Reap call for all its queues.
-func TestGroupWaitsInOneCall(t *testing.T) {
+// An idle pool uses one WaitDue call and one Reap call for all its queues.
+func TestPoolWaitsInOneCall(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		w := s.group(Options{Concurrency: 2}, []string{"x", "y", "z"})
+		w := s.pool(Options{Concurrency: 2}, []string{"x", "y", "z"})
 		synctest.Wait()
 		calls := s.tap.takeCalls()
 		want(t, "last call", calls[len(calls)-1], "wait x y z")
 		s.pass(time.Hour)
 		for _, call := range s.tap.takeCalls() {
 			if call != "reap x y z" {
-				t.Errorf("call %q of an idle group", call)
+				t.Errorf("call %q of an idle pool", call)
 			}
 		}
 		s.put("y", "0", "")
@@ -75,7 +75,7 @@ func TestGroupWaitsInOneCall(t *testing.T) {
 }
 
 // Free slots are drawn one by one, by weight, and claimed in one commit.
-func TestWeightedGroup(t *testing.T) {
+func TestWeightedPool(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		for i := range 20 {
 			s.put("big", fmt.Sprint(i), "")
@@ -92,7 +92,7 @@ func TestWeightedGroup(t *testing.T) {
 			turn++
 			return time.Duration(turn % 4)
 		}
-		w := s.group(o, []string{"big", "small"}, 3, 1)
+		w := s.pool(o, []string{"big", "small"}, 3, 1)
 		synctest.Wait()
 		want(t, "store calls", s.tap.takeCalls(), []string{"reap big small", "claim big 3, claim small 1"})
 		s.pass(3500 * time.Millisecond)
@@ -103,12 +103,12 @@ func TestWeightedGroup(t *testing.T) {
 }
 
 // An empty queue's share goes to the other queues.
-func TestWeightedGroupWithEmptyQueue(t *testing.T) {
+func TestWeightedPoolWithEmptyQueue(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		for i := range 8 {
 			s.put("small", fmt.Sprint(i), "")
 		}
-		w := s.group(Options{Concurrency: 4}, []string{"big", "small"}, 1000, 1)
+		w := s.pool(Options{Concurrency: 4}, []string{"big", "small"}, 1000, 1)
 		s.pass(1500 * time.Millisecond)
 		want(t, "started", len(s.noted()), 8)
 		w.wantStop()
@@ -116,7 +116,7 @@ func TestWeightedGroupWithEmptyQueue(t *testing.T) {
 }
 
 // Failing claims on one queue block neither settlements nor other queues.
-func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
+func TestPoolWithQueueThatCannotBeClaimed(t *testing.T) {
 	for _, weight := range []int{0, 1} {
 		t.Run(fmt.Sprintf("weight %d", weight), func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
@@ -130,7 +130,7 @@ func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 					}
 					return nil
 				}
-				w := s.group(Options{Concurrency: 2, Weight: weight}, []string{"bad", "good"})
+				w := s.pool(Options{Concurrency: 2, Weight: weight}, []string{"bad", "good"})
 				s.pass(10500 * time.Millisecond)
 				if n := len(s.noted()); n < 18 {
 					t.Errorf("%d handlers of the healthy queue started in 10 s, want at least 18", n)
@@ -146,17 +146,17 @@ func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 }
 
 // Each queue has its own MaxExpiries.
-func TestGroupReapsByMaxExpiries(t *testing.T) {
+func TestPoolReapsByMaxExpiries(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		g := NewGroup(s.tap, s.options(Options{}))
+		pool := NewPool(s.tap, s.options(Options{}))
 		for i, name := range []string{"x", "y", "z"} {
 			s.put(name, "0", "")
 			must(s.store.Claim(t.Context(), name, queue.ClaimOptions{Lease: time.Second}))
-			Add(g, queue.New[string](s.tap, name), func(context.Context, *queue.Received[string]) error { return Snooze(time.Hour) },
+			Add(pool, queue.New[string](s.tap, name), func(context.Context, *queue.Received[string]) error { return Snooze(time.Hour) },
 				Options{Retry: RetryPolicy{MaxExpiries: []uint64{1, 5, 1}[i]}})
 		}
 		s.pass(2 * time.Second)
-		w := s.run(g.Run)
+		w := s.run(pool.Run)
 		synctest.Wait()
 		want(t, "reapings", s.tap.takeCalls()[:2], []string{"reap x z", "reap y"})
 		want(t, "reaped", s.seen(EventReaped), []string{"reaped 0", "reaped 0", "reaped 0"})
@@ -165,49 +165,49 @@ func TestGroupReapsByMaxExpiries(t *testing.T) {
 	})
 }
 
-func TestGroupRefusals(t *testing.T) {
+func TestPoolRefusals(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		h := succeed
 		mail := queue.New[string](s.tap, "mail")
 		for _, c := range []struct {
-			name  string
-			group func() *Group
-			want  string
+			name string
+			pool func() *Pool
+			want string
 		}{
-			{"no queue", func() *Group { return NewGroup(s.tap, Options{}) }, "the group has no queue; call Add"},
-			{"no store", func() *Group {
-				g := NewGroup(nil, Options{})
-				Add(g, queue.New[string](nil, "mail"), h, Options{})
-				return g
+			{"no queue", func() *Pool { return NewPool(s.tap, Options{}) }, "the pool has no queue; call Add"},
+			{"no store", func() *Pool {
+				pool := NewPool(nil, Options{})
+				Add(pool, queue.New[string](nil, "mail"), h, Options{})
+				return pool
 			}, "store"},
-			{"no handler", func() *Group {
-				g := NewGroup(s.tap, Options{})
-				Add(g, mail, nil, Options{})
-				return g
+			{"no handler", func() *Pool {
+				pool := NewPool(s.tap, Options{})
+				Add(pool, mail, nil, Options{})
+				return pool
 			}, "handler"},
-			{"another store", func() *Group {
-				g := NewGroup(s.store, Options{})
-				Add(g, mail, h, Options{})
-				return g
+			{"another store", func() *Pool {
+				pool := NewPool(s.store, Options{})
+				Add(pool, mail, h, Options{})
+				return pool
 			}, "different store"},
-			{"the same queue twice", func() *Group {
-				g := NewGroup(s.tap, Options{})
-				Add(g, mail, h, Options{})
-				Add(g, mail, h, Options{})
-				return g
+			{"the same queue twice", func() *Pool {
+				pool := NewPool(s.tap, Options{})
+				Add(pool, mail, h, Options{})
+				Add(pool, mail, h, Options{})
+				return pool
 			}, "already"},
-			{"an option of the whole group", func() *Group {
-				g := NewGroup(s.tap, Options{})
-				Add(g, mail, h, Options{Concurrency: 2})
-				return g
-			}, "Concurrency applies to the whole group"},
-			{"a bad name", func() *Group {
-				g := NewGroup(s.tap, Options{})
-				Add(g, queue.New[string](s.tap, "a//b"), h, Options{})
-				return g
+			{"an option of the whole pool", func() *Pool {
+				pool := NewPool(s.tap, Options{})
+				Add(pool, mail, h, Options{Concurrency: 2})
+				return pool
+			}, "Concurrency applies to the whole pool"},
+			{"a bad name", func() *Pool {
+				pool := NewPool(s.tap, Options{})
+				Add(pool, queue.New[string](s.tap, "a//b"), h, Options{})
+				return pool
 			}, "a//b"},
 		} {
-			err := c.group().Run(t.Context())
+			err := c.pool().Run(t.Context())
 			if !errors.Is(err, queue.ErrInvalid) || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s: got %v, want ErrInvalid that names it", c.name, err)
 			}
