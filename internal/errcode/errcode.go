@@ -77,3 +77,12 @@ func Of(err error) (code string, status int) {
 	}
 	return "io", http.StatusInternalServerError
 }
+
+// Codes returns every code that [Of] can return.
+func Codes() []string {
+	codes := []string{"stale_lock", "io"}
+	for _, k := range kinds {
+		codes = append(codes, k.code)
+	}
+	return codes
+}

@@ -12,7 +12,7 @@ type Entry struct {
 	Queue        string     `json:"queue"`
 	ID           string     `json:"id"`
 	Generation   string     `json:"generation"`
-	State        string     `json:"state" doc:"ready, scheduled, blocked, processing or failed"`
+	State        string     `json:"state" enum:"State" doc:"ready, scheduled, blocked, processing or failed"`
 	Seq          uint64     `json:"seq" doc:"its position in enqueue order"`
 	EnqueuedAt   *time.Time `json:"enqueued_at"`
 	NotBefore    *time.Time `json:"not_before"`
@@ -40,7 +40,7 @@ type Entry struct {
 	Overdue  bool       `json:"overdue"`
 	Label    string     `json:"label,omitempty" doc:"the label that the worker gave in its claim"`
 	Fence    uint64     `json:"fence,omitempty"`
-	Returned string     `json:"returned,omitempty" doc:"why it is pending again: reaped, retried, released, unhandled or reprocessed"`
+	Returned string     `json:"returned,omitempty" enum:"ReturnReason" doc:"why it is pending again: reaped, retried, released, unhandled or reprocessed"`
 
 	FailedName string     `json:"failed_name,omitempty"`
 	Namespace  string     `json:"namespace,omitempty"`
@@ -49,7 +49,7 @@ type Entry struct {
 
 // A Blocker is the JSON form of queue.Blocker.
 type Blocker struct {
-	Reason     string     `json:"reason" doc:"generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, priority or workers"`
+	Reason     string     `json:"reason" enum:"BlockerReason" doc:"generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, priority or workers"`
 	WaitingFor string     `json:"waiting_for" doc:"the reason in words, which may change"`
 	Message    queue.Ref  `json:"message,omitzero" doc:"the message that it waits for"`
 	Until      *time.Time `json:"until,omitempty" doc:"when the reason ends by itself, if known"`

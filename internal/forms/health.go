@@ -9,14 +9,14 @@ import (
 
 // Health is the JSON form of queue.Health.
 type Health struct {
-	Severity string    `json:"severity" doc:"healthy, or the highest severity of the findings"`
+	Severity string    `json:"severity" enum:"Severity" doc:"healthy, or the highest severity of the findings"`
 	Findings []Finding `json:"findings" doc:"the most severe first"`
 }
 
 // A Finding is the JSON form of queue.Finding.
 type Finding struct {
-	Code     string     `json:"code" doc:"a stable code for programs to check"`
-	Severity string     `json:"severity" doc:"warning, problem or outage"`
+	Code     string     `json:"code" enum:"FindingCode" doc:"a stable code for programs to check"`
+	Severity string     `json:"severity" enum:"Severity" doc:"warning, problem or outage"`
 	Queue    string     `json:"queue,omitempty" doc:"omitted if it concerns the whole store"`
 	Since    *time.Time `json:"since,omitempty" doc:"when it began, if known"`
 	Detail   string     `json:"detail"`

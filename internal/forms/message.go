@@ -26,7 +26,7 @@ type Message struct {
 	Template
 	NotBefore   *time.Time `json:"not_before" doc:"the earliest time to deliver it"`
 	DelayMS     int64      `json:"delay_ms" doc:"instead of not_before: the delay before delivery"`
-	IfExists    string     `json:"if_exists" doc:"what to do when the ID is live or the unique key is held: refuse (the default), keep or replace"`
+	IfExists    string     `json:"if_exists" enum:"IfExists" doc:"what to do when the ID is live or the unique key is held: refuse (the default), keep or replace"`
 	Unique      string     `json:"unique" doc:"any text that identifies the work; held while the message is live and for unique_for_ms after its ack"`
 	UniqueForMS *int64     `json:"unique_for_ms" doc:"0 frees the key at the ack; default: 24 hours"`
 }

@@ -10,7 +10,7 @@ import (
 // An Outcome is the JSON form of queue.Outcome.
 type Outcome struct {
 	queue.Ref
-	State      string          `json:"state" doc:"completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing"`
+	State      string          `json:"state" enum:"State" doc:"completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing"`
 	Progress   json.RawMessage `json:"progress,omitempty" doc:"last reported by the running attempt"`
 	Result     json.RawMessage `json:"result,omitempty" doc:"the result from the ack, with white space between tokens removed"`
 	Error      string          `json:"error,omitempty" doc:"why it failed or was cancelled"`
@@ -28,8 +28,8 @@ func OutcomeOf(o queue.Outcome) Outcome {
 type Returned struct {
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
-	Result     string     `json:"result" doc:"retried or reaped if it is pending again; failed if it reached its limit; or cancelled"`
-	Cause      string     `json:"cause,omitempty" doc:"why it was reaped: deadline (the lease expired), worker_died or operator (by receipt)"`
+	Result     string     `json:"result" enum:"ReturnResult" doc:"retried or reaped if it is pending again; failed if it reached its limit; or cancelled"`
+	Cause      string     `json:"cause,omitempty" enum:"ReapCause" doc:"why it was reaped: deadline (the lease expired), worker_died or operator (by receipt)"`
 	Attempt    uint64     `json:"attempt" doc:"the attempt that ended"`
 	Expiries   uint64     `json:"expiries,omitempty"`
 	NotBefore  *time.Time `json:"not_before,omitempty" doc:"when it is due again; omitted if it is due now"`

@@ -43,7 +43,7 @@ func badf(format string, args ...any) error {
 // change.
 type errorLine struct {
 	Error string `json:"error" doc:"a description, which may change between versions"`
-	Code  string `json:"code" doc:"a stable code for programs to check"`
+	Code  string `json:"code" enum:"ErrorCode" doc:"a stable code for programs to check"`
 
 	Field      string        `json:"field,omitempty" doc:"the field whose value the store refused"`
 	Queue      string        `json:"queue,omitempty"`
@@ -61,7 +61,7 @@ type errorLine struct {
 
 type refusalLine struct {
 	Index int    `json:"index" doc:"the position in the batch, starting at 0"`
-	Code  string `json:"code"`
+	Code  string `json:"code" enum:"ErrorCode"`
 	Error string `json:"error"`
 }
 

@@ -153,7 +153,7 @@ type progressOut struct {
 }
 
 type reasonLine struct {
-	Code       string `json:"code"`
+	Code       string `json:"code" enum:"ErrorCode"`
 	Count      int    `json:"count"`
 	Message    string `json:"message" doc:"the error for one of them"`
 	FailedName string `json:"failed_name" doc:"the name of that message"`

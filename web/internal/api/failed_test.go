@@ -156,7 +156,7 @@ func TestFindEveryState(t *testing.T) {
 	var got []string
 	for _, o := range query[findOut](s, "/v1/find?id=a", "").Matches {
 		m := query[messageOut](s, "/v1/message?id=a&queue="+o.Queue+"&generation="+o.Generation, "")
-		got = append(got, fmt.Sprintf("%s %s%s%s %d", m.State, m.Result, m.Error, cmp.Or(m.Entry, &entryLine{}).PayloadText, len(m.Others)))
+		got = append(got, fmt.Sprintf("%s %s%s%s %d", m.State, m.Result, m.Error, cmp.Or(m.Entry, &shownLine{}).PayloadText, len(m.Others)))
 	}
 	if want := []string{"completed 49 2", "ready 2 0", "failed first[ 1 ] 2", "failed second[ 1 ] 2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

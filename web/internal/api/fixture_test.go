@@ -125,6 +125,9 @@ func (s *fixture) send(r *http.Request) (status int, body string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	if err := checkResponse(r.URL.Path, w.Code, string(text)); err != nil {
+		s.t.Errorf("%s: the response does not match the OpenAPI document: %v", r.URL.Path, err)
+	}
 	return w.Code, string(text)
 }
 

@@ -42,7 +42,7 @@ func TestOnlyAnOutageFailsTheProbe(t *testing.T) {
 		t.Run(severity.String(), func(t *testing.T) {
 			s := newFixture(t)
 			s.StoreFlags = "--dir jobs"
-			s.report(queue.Finding{Code: "some", Severity: severity, Queue: "q", Detail: "secret", Remedy: "holdfast reap q"})
+			s.report(queue.Finding{Code: "unclaimed", Severity: severity, Queue: "q", Detail: "secret", Remedy: "holdfast reap q"})
 			if status, body := s.probe(); status != want.status || body != want.body+"\n" {
 				t.Errorf("without the token: %d %s", status, body)
 			}
@@ -56,7 +56,7 @@ func TestOnlyAnOutageFailsTheProbe(t *testing.T) {
 			text := s.scrape()
 			for _, line := range []string{
 				fmt.Sprint("holdfast_up ", want.up), fmt.Sprint("holdfast_confirmed ", want.up), fmt.Sprint("holdfast_health_severity ", int(severity)),
-				fmt.Sprintf(`holdfast_health_finding{code="some",queue="q",severity="%s"} 1`, severity),
+				fmt.Sprintf(`holdfast_health_finding{code="unclaimed",queue="q",severity="%s"} 1`, severity),
 			} {
 				if !strings.Contains(text, "\n"+line+"\n") {
 					t.Errorf("%s is missing in\n%s", line, text)

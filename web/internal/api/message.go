@@ -17,7 +17,7 @@ import (
 
 type messageOut struct {
 	forms.Outcome
-	Entry     *entryLine      `json:"entry" doc:"null once the message is completed, cancelled or purged"`
+	Entry     *shownLine      `json:"entry" doc:"null once the message is completed, cancelled or purged"`
 	Ancestors []forms.Outcome `json:"ancestors" doc:"its parents in a flow, starting at the root"`
 	Others    []forms.Outcome `json:"others" doc:"other generations of its ID"`
 	Confirmed bool            `json:"confirmed" doc:"as in /v1/status"`

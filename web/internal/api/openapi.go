@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"strings"
 	"sync"
-	"time"
 
 	"example.com/holdfast/internal/forms"
 )
@@ -18,24 +17,23 @@ type object = map[string]any
 // Description returns the OpenAPI document, generated from the route table and
 // its types.
 var Description = sync.OnceValue(func() []byte {
-	schemas := object{}
-	schemaOf(reflect.TypeFor[errorLine](), schemas)
+	schemas := newSchemaSet()
 	paths := object{}
 	failure := object{
 		"description": "an error, with a stable code",
-		"content":     jsonContent(object{"$ref": "#/components/schemas/Error"}),
+		"content":     jsonContent(schemas.of(reflect.TypeFor[errorLine](), inResponse)),
 	}
 	for _, r := range routes {
 		call := object{
 			"operationId": strings.ReplaceAll(strings.TrimPrefix(r.path, "/v1/"), "-", "_"),
 			"summary":     r.summary,
 			"responses": object{
-				"200":     object{"description": "success", "content": jsonContent(schemaOf(r.out, schemas))},
+				"200":     object{"description": "success", "content": jsonContent(schemas.of(r.out, inResponse))},
 				"default": failure,
 			},
 		}
 		if r.body > 0 {
-			call["requestBody"] = object{"required": true, "content": jsonContent(schemaOf(r.in, schemas))}
+			call["requestBody"] = object{"required": true, "content": jsonContent(schemas.of(r.in, inRequest))}
 		} else if parameters := parametersOf(r.in, schemas); len(parameters) > 0 {
 			call["parameters"] = parameters
 		}
@@ -52,7 +50,7 @@ var Description = sync.OnceValue(func() []byte {
 		"paths":    paths,
 		"components": object{
 			"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer"}},
-			"schemas":         schemas,
+			"schemas":         schemas.named,
 		},
 	}, "", " ")
 	if err != nil {
@@ -70,70 +68,12 @@ func serveDescription() http.Handler {
 
 func jsonContent(schema object) object { return object{"application/json": object{"schema": schema}} }
 
-func parametersOf(t reflect.Type, schemas object) (all []object) {
+func parametersOf(t reflect.Type, schemas *schemaSet) (all []object) {
 	for _, f := range forms.Fields(t) {
 		all = append(all, object{
 			"name": f.JSON, "in": "query", "required": f.Required, "description": f.Tag.Get("doc"),
-			"schema": schemaOf(f.Type, schemas),
+			"schema": schemas.ofField(f, inRequest),
 		})
 	}
 	return all
-}
-
-// schemaOf returns the schema of a type. Structs are defined once and
-// referenced by name.
-func schemaOf(t reflect.Type, schemas object) object {
-	switch {
-	case t == reflect.TypeFor[time.Time]():
-		return object{"type": "string", "format": "date-time"}
-	case t == reflect.TypeFor[json.RawMessage]():
-		return object{"description": "any JSON value"}
-	}
-	switch t.Kind() {
-	case reflect.Pointer:
-		return object{"anyOf": []any{schemaOf(t.Elem(), schemas), object{"type": "null"}}}
-	case reflect.String:
-		return object{"type": "string"}
-	case reflect.Bool:
-		return object{"type": "boolean"}
-	case reflect.Int, reflect.Int64:
-		return object{"type": "integer"}
-	case reflect.Float64:
-		return object{"type": "number"}
-	case reflect.Uint64:
-		return object{"type": "integer", "minimum": 0}
-	case reflect.Slice:
-		return object{"type": "array", "items": schemaOf(t.Elem(), schemas)}
-	case reflect.Map:
-		return object{"type": "object", "additionalProperties": schemaOf(t.Elem(), schemas)}
-	case reflect.Struct:
-		name := strings.TrimSuffix(t.Name(), "Line")
-		name = strings.ToUpper(name[:1]) + name[1:]
-		if _, known := schemas[name]; !known {
-			schemas[name] = nil // stops recursion
-			schemas[name] = structOf(t, schemas)
-		}
-		return object{"$ref": "#/components/schemas/" + name}
-	}
-	panic("no JSON schema for the type " + t.String())
-}
-
-func structOf(t reflect.Type, schemas object) object {
-	properties := object{}
-	must := []string{}
-	for _, f := range forms.Fields(t) {
-		schema := schemaOf(f.Type, schemas)
-		if doc := f.Tag.Get("doc"); doc != "" {
-			schema["description"] = doc
-		}
-		properties[f.JSON] = schema
-		if f.Required {
-			must = append(must, f.JSON)
-		}
-	}
-	s := object{"type": "object", "properties": properties, "additionalProperties": false}
-	if len(must) > 0 {
-		s["required"] = must
-	}
-	return s
 }

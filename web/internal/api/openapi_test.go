@@ -4,14 +4,12 @@ package api
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// The OpenAPI document matches the routes, its references resolve, and its
-// fields are described.
+// The OpenAPI document matches the routes, and describes their arguments.
 func TestOpenAPIDocument(t *testing.T) {
 	var d struct {
 		OpenAPI  string
@@ -56,11 +54,6 @@ func TestOpenAPIDocument(t *testing.T) {
 			t.Errorf("%s: duplicate operation ID %s", r.path, call.OperationID)
 		}
 		ids = append(ids, call.OperationID)
-	}
-	for _, ref := range regexp.MustCompile(`"\$ref": "([^"]+)"`).FindAllStringSubmatch(string(Description()), -1) {
-		if name, ok := strings.CutPrefix(ref[1], "#/components/schemas/"); !ok || len(d.Components.Schemas[name].Properties) == 0 && name != "Nothing" {
-			t.Errorf("unresolved reference %s", ref[1])
-		}
 	}
 	if claim := d.Components.Schemas["ClaimIn"]; !slices.Equal(claim.Required, []string{"queue", "lease_ms"}) || claim.Properties["wait_ms"] == nil {
 		t.Errorf("a claim's arguments: %v", claim)

@@ -76,12 +76,12 @@ type statusLine struct {
 	Queues    map[string]queueLine `json:"queues"`
 }
 
-type entryLine struct {
+type shownLine struct {
 	forms.Entry
 	Payload     json.RawMessage `json:"payload,omitempty" doc:"omitted if the payload is damaged"`
 	PayloadText string          `json:"payload_text,omitempty" doc:"the payload's exact bytes, as a string"`
 }
 
-func entryOf(e queue.Entry) entryLine {
-	return entryLine{forms.EntryOf(e), e.Payload, string(e.Payload)}
+func entryOf(e queue.Entry) shownLine {
+	return shownLine{forms.EntryOf(e), e.Payload, string(e.Payload)}
 }

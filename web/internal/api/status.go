@@ -76,7 +76,7 @@ func (in anyQueueIn) status(ctx context.Context, s *Server) (queue.Status, error
 
 type historyIn struct {
 	anyQueueIn
-	Range string `json:"range" doc:"hour (the default) or day"`
+	Range string `json:"range" enum:"HistoryRange" doc:"hour (the default) or day"`
 }
 
 func history(_ context.Context, s *Server, in historyIn) (out timeline.Series, err error) {

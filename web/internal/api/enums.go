@@ -1,0 +1,37 @@
+//go:build unix
+
+package api
+
+import (
+	"maps"
+	"slices"
+
+	"example.com/holdfast/internal/errcode"
+)
+
+// enums lists the values of the string fields that have a tag such as
+// enum:"State". A test compares the lists with the constants that they repeat.
+var enums = map[string][]string{
+	"BlockerReason": {
+		"generation", "children", "unhandled_kind", "backoff", "schedule", "key", "import", "paused",
+		"concurrency", "rate", "priority", "workers",
+	},
+	"ErrorCode": errorCodes(),
+	"FindingCode": {
+		"unclaimed", "paused", "limited", "unreadable", "importing", "overdue_leases", "overdue_ticks", "unhandled_kind",
+		"suspect_clock", "low_space", "stuck_lock", "needs_recovery", "too_few_replicas", "unavailable",
+	},
+	"HistoryRange": {"hour", "day"},
+	"IfExists":     {"refuse", "keep", "replace"},
+	"ReapCause":    {"deadline", "worker_died", "operator"},
+	"ReturnReason": {"reaped", "retried", "released", "unhandled", "reprocessed"},
+	"ReturnResult": {"retried", "reaped", "failed", "cancelled"},
+	"Severity":     {"healthy", "warning", "problem", "outage"},
+	"State":        {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "unknown"},
+}
+
+func errorCodes() []string {
+	codes := slices.AppendSeq(errcode.Codes(), maps.Keys(ownCodes))
+	slices.Sort(codes)
+	return slices.Compact(codes)
+}
