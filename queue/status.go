@@ -1,5 +1,7 @@
 package queue
 
+import "time"
+
 // A Status is a snapshot of a store at one revision. The output of `holdfast
 // status --json` uses different field names.
 type Status struct {
@@ -39,7 +41,9 @@ type QueueStatus struct {
 
 	Overdue uint64 // processing past its deadline
 	Failed  uint64 // failed messages that came from this queue
-	Paused  bool
+
+	Paused      bool
+	PausedUntil time.Time // when the pause ends by itself; zero: not paused, or until Resume
 
 	// Importing is true while an import into the queue is open. The import may
 	// still add messages or be rolled back.

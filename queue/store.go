@@ -118,8 +118,8 @@ type Store interface {
 
 	// NextDue is WaitDue without the wait. If WaitDue would return at once, ready
 	// is true and next is zero. Otherwise next is the earliest time, on the
-	// store's clock, at which a scheduled message or a tick is due or a rate limit
-	// allows a claim again. It is zero if there is no such time.
+	// store's clock, at which a scheduled message or a tick is due, a pause ends or
+	// a rate limit allows a claim again. It is zero if there is no such time.
 	NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error)
 
 	// WaitCancelled blocks until some of 1 to 10,000 claims are cancelled or no
@@ -240,12 +240,13 @@ type Store interface {
 	// of messages. An unknown queue is not an error.
 	DeleteQueue(ctx context.Context, queue string) (uint64, error)
 
-	// Pause makes Claim find nothing in the queue until Resume. Other calls,
-	// including Load, still work. It is idempotent.
-	Pause(ctx context.Context, queue string) error
+	// Pause makes Claim skip a queue or one of its groups, for a time or until
+	// Resume. Other calls, including Load, still work. It never shortens a pause:
+	// to do that, call Resume first. Errors: *FieldError.
+	Pause(ctx context.Context, queue string, o PauseOptions) error
 
-	// Resume ends a pause. It is idempotent.
-	Resume(ctx context.Context, queue string) error
+	// Resume ends a pause of any length. It is idempotent.
+	Resume(ctx context.Context, queue string, o ResumeOptions) error
 
 	// SetFailedNamespace sets the namespace for the queue's messages that fail
 	// from now on. Every queue starts with the default namespace, "".

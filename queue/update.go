@@ -89,6 +89,12 @@ type (
 		FailedName string
 		Options    PurgeOptions
 	}
+	// PauseChange is Store.Pause. Together with a ReleaseChange, it returns a
+	// message and keeps every consumer from claiming the next one.
+	PauseChange struct {
+		Queue   string
+		Options PauseOptions
+	}
 	// CursorChange stores up to 1 KiB of text with a queue. A producer can use
 	// it to commit its input offset together with the messages.
 	CursorChange struct {
@@ -112,6 +118,7 @@ func (c ReplacePayloadChange) change() Change { return c }
 func (c ReapChange) change() Change           { return c }
 func (c ReprocessChange) change() Change      { return c }
 func (c PurgeChange) change() Change          { return c }
+func (c PauseChange) change() Change          { return c }
 func (c CursorChange) change() Change         { return c }
 
 // Applied is the result of one Change.

@@ -61,7 +61,7 @@ func backupFixture(t *testing.T, o *holdfast.Options) (s *holdfast.Store, dir st
 		}
 	}
 	mustEnqueue(t, s, "mail", small("x"))
-	mustDo(t, s.Pause(ctx, "later"), second(s.Update(ctx, queue.CursorChange{Queue: "feed", Cursor: "offset 42"})))
+	mustDo(t, s.Pause(ctx, "later", queue.PauseOptions{}), second(s.Update(ctx, queue.CursorChange{Queue: "feed", Cursor: "offset 42"})))
 	storetest.MustImport(t, s, "old", storetest.NamedToken("open"), storetest.ImportedMessage("a", filestore.ImportedPending), storetest.ImportedMessage("b", filestore.ImportedFailed))
 	closed := storetest.MustImport(t, s, "older", storetest.NamedToken("closed"), storetest.ImportedMessage("a", filestore.ImportedClaimed))
 	mustDo(t, closed.Close(ctx))

@@ -126,7 +126,7 @@ func TestCollectionIsBoundedOnFullDisk(t *testing.T) {
 			mustDo(t, sc.SetFailedNamespace(t.Context(), "mail", fmt.Sprint("n", i)))
 		}},
 		"failing collections": {most: seconds/60 + 8, begin: func(t *testing.T, sc *wakeFixture, _ int) {
-			mustDo(t, sc.Pause(t.Context(), "mail"))
+			mustDo(t, sc.Pause(t.Context(), "mail", queue.PauseOptions{}))
 			storetest.SetDeadOwner(sc.disk)
 		}},
 	} {

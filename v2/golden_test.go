@@ -168,7 +168,7 @@ func makeBusy(t *testing.T, s *holdfast.Store, now *manualClock) {
 	mustEnqueue(t, s, "mail", queue.Message{ID: "scheduled", Payload: []byte(`{}`), NotBefore: goldenNow.Wall.Add(time.Hour)})
 	mustEnqueue(t, s, "mail/intake", queue.Message{ID: "A", Payload: []byte(`"A"`)}, queue.Message{ID: "a", Payload: []byte(`"a"`)})
 	mustEnqueue(t, s, "keyed", queue.Message{ID: "head", Key: "chat 1", Payload: []byte(`1`)}, queue.Message{ID: "next", Key: "chat 1", Payload: []byte(`2`)})
-	mustDo(t, s.Pause(ctx, "keyed"), second(s.Update(ctx, queue.CursorChange{Queue: "keyed", Cursor: "42"})))
+	mustDo(t, s.Pause(ctx, "keyed", queue.PauseOptions{}), second(s.Update(ctx, queue.CursorChange{Queue: "keyed", Cursor: "42"})))
 	mustEnqueue(t, s, "bin", small("x"), small("y"))
 	mustDo(t, second(s.Clear(ctx, "bin", queue.ClearOptions{})))
 	mustDo(t, filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))

@@ -35,7 +35,7 @@ func stopInCommit(args []string) error {
 	if err != nil {
 		return err
 	}
-	return s.Pause(context.Background(), "mail")
+	return s.Pause(context.Background(), "mail", queue.PauseOptions{})
 }
 
 func TestHealthOfStoppedProcess(t *testing.T) {

@@ -176,7 +176,7 @@ func TestHealthAfterInterruptedCommit(t *testing.T) {
 
 		// A handle resolves its own uncertain commit without consent.
 		sc.ops.Arm(faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpSyncDir }, syscall.EIO, 1))
-		storetest.WantError(t, "Pause", sc.Pause(t.Context(), "mail"), queue.ErrUncertain, "")
+		storetest.WantError(t, "Pause", sc.Pause(t.Context(), "mail", queue.PauseOptions{}), queue.ErrUncertain, "")
 		sc.wantHealth(t, sc.Store, "warning needs_recovery")
 		sc.wantHealth(t, reader, "outage needs_recovery")
 

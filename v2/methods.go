@@ -133,8 +133,8 @@ func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
 
 // NextDue is WaitDue without the wait. If WaitDue would return at once, ready
 // is true and next is zero. Otherwise next is the earliest time, on the
-// store's clock, at which a scheduled message or a tick is due or a rate limit
-// allows a claim again. It is zero if there is no such time.
+// store's clock, at which a scheduled message or a tick is due, a pause ends or
+// a rate limit allows a claim again. It is zero if there is no such time.
 func (s *Store) NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error) {
 	return s.operations.NextDue(ctx, queues...)
 }
@@ -297,15 +297,16 @@ func (s *Store) DeleteQueue(ctx context.Context, queueName string) (uint64, erro
 	return s.operations.DeleteQueue(ctx, queueName)
 }
 
-// Pause makes Claim find nothing in the queue until Resume. Other calls,
-// including Load, still work. It is idempotent.
-func (s *Store) Pause(ctx context.Context, queueName string) error {
-	return s.operations.Pause(ctx, queueName)
+// Pause makes Claim skip a queue or one of its groups, for a time or until
+// Resume. Other calls, including Load, still work. It never shortens a pause:
+// to do that, call Resume first. Errors: *FieldError.
+func (s *Store) Pause(ctx context.Context, queueName string, o queue.PauseOptions) error {
+	return s.operations.Pause(ctx, queueName, o)
 }
 
-// Resume ends a pause. It is idempotent.
-func (s *Store) Resume(ctx context.Context, queueName string) error {
-	return s.operations.Resume(ctx, queueName)
+// Resume ends a pause of any length. It is idempotent.
+func (s *Store) Resume(ctx context.Context, queueName string, o queue.ResumeOptions) error {
+	return s.operations.Resume(ctx, queueName, o)
 }
 
 // SetFailedNamespace sets the namespace for the queue's messages that fail

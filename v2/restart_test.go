@@ -135,11 +135,11 @@ func TestConsentAppliesToOneHandle(t *testing.T) {
 	defer consenting.Close()
 	for range 2 {
 		check(t, storetest.LeaveDeadOwner(dir))
-		if err := strict.Pause(ctx, "mail"); !errors.Is(err, holdfast.ErrStaleLock) {
+		if err := strict.Pause(ctx, "mail", queue.PauseOptions{}); !errors.Is(err, holdfast.ErrStaleLock) {
 			t.Fatalf("without consent: %v, want ErrStaleLock", err)
 		}
-		check(t, consenting.Pause(ctx, "mail"))
-		check(t, strict.Resume(ctx, "mail"))
+		check(t, consenting.Pause(ctx, "mail", queue.PauseOptions{}))
+		check(t, strict.Resume(ctx, "mail", queue.ResumeOptions{}))
 	}
 }
 

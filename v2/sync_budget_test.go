@@ -67,9 +67,9 @@ func TestSyncBudget(t *testing.T) {
 		{"reap nothing", func() error { _, err := s.Reap(ctx, queue.ReapOptions{}); return err }, nil},
 		{"reap", func() error { _, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d[10].Receipt}); return err }, one},
 		{"reprocess", func() error { return byname.Reprocess(ctx, s, d[7].Receipt.ID, queue.ReprocessOptions{}) }, one},
-		{"pause", func() error { return s.Pause(ctx, "mail") }, one},
-		{"pause a paused one", func() error { return s.Pause(ctx, "mail") }, nil},
-		{"resume", func() error { return s.Resume(ctx, "mail") }, one},
+		{"pause", func() error { return s.Pause(ctx, "mail", queue.PauseOptions{}) }, one},
+		{"pause a paused one", func() error { return s.Pause(ctx, "mail", queue.PauseOptions{}) }, nil},
+		{"resume", func() error { return s.Resume(ctx, "mail", queue.ResumeOptions{}) }, one},
 		{"ack and claim the next", func() error {
 			return second(s.Update(ctx, queue.AckChange{Receipt: d[11].Receipt}, queue.ClaimChange{Queue: "mail"}))
 		}, one},

@@ -71,7 +71,7 @@ func TestRunUntilIdle(t *testing.T) {
 		}, "1m0s", "claimed 1"},
 		{"paused", func(s *fixture) {
 			s.enqueue("a")
-			must(0, s.store.Pause(s.t.Context(), "mail"))
+			must(0, s.store.Pause(s.t.Context(), "mail", queue.PauseOptions{}))
 		}, "never", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

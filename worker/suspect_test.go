@@ -21,12 +21,12 @@ func (s *fixture) reapTimes(name, id string, n int) {
 
 // addSuspect adds a message with n expiries that no worker sees before it has them.
 func (s *fixture) addSuspect(id string, n int) {
-	if err := s.store.Pause(s.t.Context(), "mail"); err != nil {
+	if err := s.store.Pause(s.t.Context(), "mail", queue.PauseOptions{}); err != nil {
 		s.t.Fatal(err)
 	}
 	s.enqueue(id)
 	s.reapTimes("mail", id, n)
-	if err := s.store.Resume(s.t.Context(), "mail"); err != nil {
+	if err := s.store.Resume(s.t.Context(), "mail", queue.ResumeOptions{}); err != nil {
 		s.t.Fatal(err)
 	}
 	synctest.Wait()

@@ -241,15 +241,16 @@ func (s *Store) DeleteQueue(ctx context.Context, queueName string) (uint64, erro
 	return s.operations.DeleteQueue(ctx, queueName)
 }
 
-// Pause makes Claim find nothing in the queue until Resume. Other calls,
-// including Load, still work. It is idempotent.
-func (s *Store) Pause(ctx context.Context, queueName string) error {
-	return s.operations.Pause(ctx, queueName)
+// Pause makes Claim skip a queue or one of its groups, for a time or until
+// Resume. Other calls, including Load, still work. It never shortens a pause:
+// to do that, call Resume first. Errors: *FieldError.
+func (s *Store) Pause(ctx context.Context, queueName string, o queue.PauseOptions) error {
+	return s.operations.Pause(ctx, queueName, o)
 }
 
-// Resume ends a pause. It is idempotent.
-func (s *Store) Resume(ctx context.Context, queueName string) error {
-	return s.operations.Resume(ctx, queueName)
+// Resume ends a pause of any length. It is idempotent.
+func (s *Store) Resume(ctx context.Context, queueName string, o queue.ResumeOptions) error {
+	return s.operations.Resume(ctx, queueName, o)
 }
 
 // SetFailedNamespace sets the namespace for the queue's messages that fail

@@ -31,8 +31,8 @@ func (q *queueTx) claimBlocker(m *Message) queue.Blocker {
 	switch {
 	case q.importing():
 		return queue.Blocker{Reason: diag.BlockedByImport}
-	case q.Paused:
-		return queue.Blocker{Reason: diag.BlockedByPause}
+	case q.paused():
+		return queue.Blocker{Reason: diag.BlockedByPause, Until: optionalTime(q.pausedUntil())}
 	case refill != 0:
 		return queue.Blocker{Reason: diag.BlockedByRate, Until: time.UnixMilli(refill)}
 	case allowed == 0:

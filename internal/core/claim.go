@@ -21,7 +21,7 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 	q.awaitTick()
 	allowed, _ := q.allowance()
 	o.Max = min(o.Max, allowed)
-	if q.Paused || o.Max == 0 {
+	if q.paused() || o.Max == 0 {
 		return out, false
 	}
 	mark := tx.writes
@@ -174,6 +174,9 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	m.Lease = tx.newLease(o)
 	q.Counters.Claimed++
 	q.countClaim()
+	if q.pausedUntil() == 0 { // otherwise setting the clock back would revive it
+		q.Pause = TimedPause{}
+	}
 	q.putSlot(id, s, Slot{s.replace(s.front(), nil).Pending, &m})
 	out.Deliveries = append(out.Deliveries, queue.Delivery{
 		Receipt: tx.receipt(q.name, id, &m), Payload: payload, Key: m.Key,

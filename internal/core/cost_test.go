@@ -69,7 +69,7 @@ func TestWaitRechecksOnlyABusyQueue(t *testing.T) {
 	const queues = 50
 	f := newFixture(t)
 	for i := range queues {
-		f.is(f.Pause(ctx, fmt.Sprint("idle", i)), nil)
+		f.is(f.Pause(ctx, fmt.Sprint("idle", i), queue.PauseOptions{}), nil)
 	}
 	f.put("a", "", 0)
 	steps := []func(){

@@ -75,6 +75,9 @@ func (q *queueTx) facts() QueueFacts {
 			out.WaitingSince = m.NotBefore
 		}
 	}
+	if ended := q.Pause.Until; ended <= q.tx.Now.Millis() {
+		out.WaitingSince = max(out.WaitingSince, ended)
+	}
 	q.tx.promoted = 0
 	out.Status = q.status()
 	_, refill := q.allowance()

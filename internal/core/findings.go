@@ -115,6 +115,9 @@ func (j judge) waiting(q QueueFacts) {
 	case s.Paused:
 		f.Code = diag.FindingPaused
 		f.Detail = waited + "; the queue is paused"
+		if !s.PausedUntil.IsZero() {
+			f.Detail += " until " + timeText(s.PausedUntil.UnixMilli())
+		}
 		f.Remedy = "resume it: holdfast resume " + q.Name
 	case limit > 0 && s.Processing >= limit:
 		f.Code = diag.FindingLimited

@@ -66,7 +66,7 @@ func (tx *Tx) withPayload(e queue.Entry, m *Message) queue.Entry {
 
 func (tx *Tx) peek(name string, n int) (out []queue.Entry) {
 	q := tx.queue(name)
-	if q.Paused || q.hides(queue.Ready) {
+	if q.paused() || q.hides(queue.Ready) {
 		return nil
 	}
 	q.catchUp(n)

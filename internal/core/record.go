@@ -19,7 +19,8 @@ type Queue struct {
 	Next      uint64         `json:"next,omitzero"` // sequence number of the next message
 	Counts    Counts         `json:"counts"`
 	Counters  queue.Counters `json:"counters"`
-	Paused    bool           `json:"paused,omitzero"`
+	Paused    bool           `json:"paused,omitzero"` // until it is resumed
+	Pause     TimedPause     `json:"pause,omitzero"`
 	Cursor    string         `json:"cursor,omitzero"`
 	Turn      string         `json:"turn,omitzero"`      // key that a fair claim served last
 	Namespace string         `json:"namespace,omitzero"` // for messages that fail from now on
@@ -32,8 +33,9 @@ type Queue struct {
 	// the queue last went from no ready message to some, whichever was last.
 	WaitingSince int64 `json:"waiting_since,omitzero"`
 
-	// Extended is set once the queue has had settings, a note, a periodic message
-	// or a message with Meta. Until then, transitions look for none of them.
+	// Extended is set once the queue has had settings, a timed pause, a note, a
+	// periodic message or a message with Meta. Until then, transitions look for
+	// none of them.
 	Extended bool `json:"extended,omitzero"`
 }
 
@@ -214,6 +216,9 @@ func decode[T any](unmarshal func(any) error, valid func(T) bool) (any, error) {
 
 func (q Queue) valid() bool {
 	if q.Removal != "" && removals[q.Removal] == nil {
+		return false
+	}
+	if q.Pause.At < 0 || q.Pause.At > q.Pause.Until {
 		return false
 	}
 	return q.Next <= MaxNumber && validate.Settings(q.Settings.public()) == nil

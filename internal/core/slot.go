@@ -70,7 +70,7 @@ func (tx *Tx) writable(name string) *queueTx {
 func (q *queueTx) save() {
 	before, _ := q.stored.(Queue)
 	claimed := q.Counters.Claimed != before.Counters.Claimed
-	resumed := before.Paused && !q.Paused
+	resumed := before.Paused && !q.Paused || before.Pause.Until != 0 && q.Pause.Until == 0 && !q.Paused
 	if claimed || resumed || before.Counts.Ready == 0 && q.Counts.Ready > 0 {
 		q.WaitingSince = q.tx.Now.Millis()
 	}

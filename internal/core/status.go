@@ -26,11 +26,13 @@ func (q *queueTx) status() queue.QueueStatus {
 	}
 	r, _ := q.visible()
 	behind = min(behind, r.Counts.Scheduled)
+	pausedUntil := r.Pause.end(q.tx.Now.Millis())
 	out := queue.QueueStatus{
 		Pending: uint64(r.Counts.pending()), Processing: uint64(r.Counts.Processing),
 		Ready: uint64(r.Counts.Ready + behind), Scheduled: uint64(r.Counts.Scheduled - behind),
 		Blocked: uint64(r.Counts.Blocked), Failed: uint64(r.Counts.Failed),
-		Paused: r.Paused, Importing: q.importing(), FailedNamespace: r.Namespace, Counters: r.Counters,
+		Paused: r.Paused || pausedUntil != 0, PausedUntil: optionalTime(pausedUntil),
+		Importing: q.importing(), FailedNamespace: r.Namespace, Counters: r.Counters,
 		Waiting: uint64(r.Counts.Waiting), Periodic: uint64(r.Counts.Periodic), Settings: r.Settings.public(),
 	}
 	if out.Processing > 0 {
@@ -74,6 +76,12 @@ func (tx *Tx) due(names []string) (yes bool, next int64) {
 	tx.refuseIfCopying()
 	for _, q := range tx.selectQueues(names) {
 		if q.Paused || q.importing() || q.Removal != "" {
+			continue
+		}
+		if until := q.pausedUntil(); until != 0 {
+			if q.Counts.pending()+q.Counts.Periodic > 0 {
+				next = earliest(next, until)
+			}
 			continue
 		}
 		tick := q.nextTick()

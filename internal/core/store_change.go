@@ -82,6 +82,9 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
 		change = c
 		err = checkFailed(c.Options.Namespace, c.FailedName)
+	case queue.PauseChange:
+		kind = Grow
+		err = cmp.Or(rules.CheckQueue(c.Queue), validate.PauseOptions(c.Options))
 	case queue.CursorChange:
 		kind = Grow
 		err = cmp.Or(rules.CheckQueue(c.Queue), rules.CheckCursor(c.Cursor))
@@ -196,6 +199,8 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 		err = tx.reprocess(c.FailedName, c.Options)
 	case queue.PurgeChange:
 		err = tx.purge(c.Options.Namespace, c.FailedName, c.Options.Only)
+	case queue.PauseChange:
+		tx.pause(c.Queue, c.Options)
 	case queue.CursorChange:
 		tx.writable(c.Queue).Cursor = c.Cursor
 	default:

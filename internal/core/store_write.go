@@ -195,16 +195,6 @@ func (s *Client) remove(ctx context.Context, name string, removal Removal) (uint
 	return out.Removed, err
 }
 
-// Pause implements queue.Store.
-func (s *Client) Pause(ctx context.Context, name string) error {
-	return s.configure(ctx, name, call("setPaused", name, true), func(q *Queue) { q.Paused = true })
-}
-
-// Resume implements queue.Store.
-func (s *Client) Resume(ctx context.Context, name string) error {
-	return s.configure(ctx, name, call("setPaused", name, false), func(q *Queue) { q.Paused = false })
-}
-
 // SetFailedNamespace implements queue.Store.
 func (s *Client) SetFailedNamespace(ctx context.Context, name, namespace string) error {
 	if err := rules.CheckNamespace(namespace); err != nil {

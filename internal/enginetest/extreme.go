@@ -63,7 +63,7 @@ func (p *program) populate(n int) {
 		p.call(method, args...)
 	}
 	name := p.queue()
-	p.call("Resume", name)
+	p.call("Resume", name, queue.ResumeOptions{})
 	p.call("Configure", name, queue.Settings{})
 	for i := range 6 {
 		id := fmt.Sprint("p", n+i)

@@ -38,7 +38,7 @@ func TestExtremeArgumentsDetectsFaults(t *testing.T) {
 		"undocumented error": func(context.Context, *faultyAck) error { return errors.New("injected") },
 		"differs":            func(context.Context, *faultyAck) error { return queue.ErrGone },
 		"changed the store": func(ctx context.Context, s *faultyAck) error {
-			return errors.Join(s.Pause(ctx, "other"), queue.ErrInvalidReceipt, queue.ErrInvalid)
+			return errors.Join(s.Pause(ctx, "other", queue.PauseOptions{}), queue.ErrInvalidReceipt, queue.ErrInvalid)
 		},
 		"a valid ack failed": func(_ context.Context, s *faultyAck) error {
 			s.broken.Store(true)

@@ -183,9 +183,9 @@ func (p *program) administer() {
 	case kind < 1 && !p.large:
 		p.remove(name)
 	case kind < 2:
-		p.call("Pause", name)
+		p.call("Pause", name, queue.PauseOptions{For: pick(p, 0, p.delay())})
 	case kind < 8:
-		p.call("Resume", name)
+		p.call("Resume", name, queue.ResumeOptions{})
 	case kind < 10:
 		p.call("SetFailedNamespace", name, p.namespace())
 	case kind < 14:

@@ -1,25 +1,30 @@
 package forms
 
-import "example.com/holdfast/queue"
+import (
+	"time"
+
+	"example.com/holdfast/queue"
+)
 
 // A Queue is the gauges and counters of one queue.
 type Queue struct {
-	Pending    uint64         `json:"pending" doc:"ready, scheduled and blocked"`
-	Processing uint64         `json:"processing" doc:"leased"`
-	Unacked    uint64         `json:"unacked" doc:"pending and processing"`
-	Complete   bool           `json:"complete" doc:"no message is pending or processing"`
-	Ready      uint64         `json:"ready"`
-	Scheduled  uint64         `json:"scheduled"`
-	Blocked    uint64         `json:"blocked"`
-	Waiting    uint64         `json:"waiting,omitempty" doc:"blocked parents with live children"`
-	Overdue    uint64         `json:"overdue" doc:"processing with an expired lease"`
-	Failed     uint64         `json:"failed"`
-	Paused     bool           `json:"paused"`
-	Importing  bool           `json:"importing,omitempty"`
-	Space      string         `json:"failed_namespace" doc:"empty for the default namespace"`
-	Settings   Settings       `json:"settings,omitzero" doc:"omitted if all are defaults"`
-	Periodic   uint64         `json:"periodic,omitempty" doc:"the number of periodic messages"`
-	Counters   queue.Counters `json:"counters"`
+	Pending     uint64         `json:"pending" doc:"ready, scheduled and blocked"`
+	Processing  uint64         `json:"processing" doc:"leased"`
+	Unacked     uint64         `json:"unacked" doc:"pending and processing"`
+	Complete    bool           `json:"complete" doc:"no message is pending or processing"`
+	Ready       uint64         `json:"ready"`
+	Scheduled   uint64         `json:"scheduled"`
+	Blocked     uint64         `json:"blocked"`
+	Waiting     uint64         `json:"waiting,omitempty" doc:"blocked parents with live children"`
+	Overdue     uint64         `json:"overdue" doc:"processing with an expired lease"`
+	Failed      uint64         `json:"failed"`
+	Paused      bool           `json:"paused"`
+	PausedUntil *time.Time     `json:"paused_until,omitempty" doc:"when the pause ends by itself"`
+	Importing   bool           `json:"importing,omitempty"`
+	Space       string         `json:"failed_namespace" doc:"empty for the default namespace"`
+	Settings    Settings       `json:"settings,omitzero" doc:"omitted if all are defaults"`
+	Periodic    uint64         `json:"periodic,omitempty" doc:"the number of periodic messages"`
+	Counters    queue.Counters `json:"counters"`
 }
 
 // QueueOf converts a queue's status to its JSON form. An unconfirmed status is
@@ -28,7 +33,7 @@ func QueueOf(q queue.QueueStatus, confirmed bool) Queue {
 	return Queue{
 		Pending: q.Pending, Processing: q.Processing, Unacked: q.Unacked(), Complete: confirmed && q.Complete(), Ready: q.Ready,
 		Scheduled: q.Scheduled, Blocked: q.Blocked, Overdue: q.Overdue, Failed: q.Failed, Paused: q.Paused,
-		Importing: q.Importing, Space: q.FailedNamespace, Counters: q.Counters,
+		PausedUntil: OrNull(q.PausedUntil), Importing: q.Importing, Space: q.FailedNamespace, Counters: q.Counters,
 		Waiting: q.Waiting, Settings: SettingsOf(q.Settings), Periodic: q.Periodic,
 	}
 }

@@ -131,6 +131,14 @@ func ReleaseOptions(o queue.ReleaseOptions) (queue.ReleaseOptions, error) {
 	return o, checkDelay(o.Delay)
 }
 
+// PauseOptions returns a *FieldError if an option is invalid.
+func PauseOptions(o queue.PauseOptions) error {
+	if o.Group != "" {
+		return &queue.FieldError{Field: "Group", Reason: "is not supported yet", Err: queue.ErrInvalid}
+	}
+	return checkRange("For", o.For, rules.MaxLease)
+}
+
 // FailOptions truncates Cause. It returns ErrInvalidName if As is not a valid ID.
 func FailOptions(o queue.FailOptions) (queue.FailOptions, error) {
 	if o.As != "" {

@@ -13,7 +13,7 @@ end
 
 function Queue:claimBlocker(m)
   local allowed, refill = self:allowance()
-  if self.Paused then return {Reason = 'paused'} end
+  if self:paused() then return {Reason = 'paused', Until = tx.pauseEnd(self.Pause)} end
   if refill then return {Reason = 'rate', Until = refill} end
   if allowed == 0 then return self:blockedBy('concurrency', self:index('processing'):first('', LAST)) end
   local first = self:prioritized(1)[1]

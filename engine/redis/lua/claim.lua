@@ -7,7 +7,7 @@ function tx.claim(name, o)
   if not tx.ticked and q:needsCorrection() then refuse('tickPending') end
   if q.Extended then
     q:awaitTick()
-    want = min(want, (q:allowance()))
+    want = q:paused() and 0 or min(want, (q:allowance()))
   end
   if q.Paused or want <= 0 then return out, false end
   local n = q.Counts
@@ -102,6 +102,7 @@ function Queue:deliver(id, s, o, out)
   m.State, m.NotBefore, m.DelayedAt, m.Returned, m.Lease = 'processing', 0, 0, '', tx.newLease(o)
   self:count('Claimed')
   if self.Settings.Rate then self:countClaim() end
+  if self.Extended and not tx.pauseEnd(self.Pause) then self.Pause = NO_PAUSE end
   self:putSlot(id, s, newSlot(s.Claimed and s.Pending, m))
 
   local d = {

@@ -56,6 +56,7 @@ function Queue:facts()
   local out = {Name = self.name, WaitingSince = self.WaitingSince, Bytes = n.bytes, FailedBytes = n.failedBytes}
   local m = n.ready == 0 and self:nextDue()
   if m and (out.WaitingSince < m.NotBefore or out.WaitingSince > tx.now) then out.WaitingSince = m.NotBefore end
+  if self.Pause.Until <= tx.now then out.WaitingSince = max(out.WaitingSince, self.Pause.Until) end
   tx.promoted = 0
   out.Status = self:status()
   out.RateLimited = select(2, self:allowance()) ~= nil

@@ -56,5 +56,5 @@ function Queue:stillLimited()
   local allowed, refill = self:allowance()
   if not refill then return allowed == 0 end
   local old = setmetatable(decodeQueue(self.stored or EMPTY_QUEUE), Queue)
-  return not old.Paused and old.Counts.ready > 0 and select(2, old:allowance()) == refill
+  return not old:paused() and old.Counts.ready > 0 and select(2, old:allowance()) == refill
 end

@@ -36,7 +36,7 @@ end
 
 function calls.peek(name, n)
   local q, out = tx.queue(name), {}
-  if q.Paused or q:hides('ready') then return out end
+  if q:paused() or q:hides('ready') then return out end
   q:catchUp(n)
   for pass, list in ipairs({q:prioritized(n), tx.oldest(q:inStates({'ready'}), 0, n)}) do
     for _, e in ipairs(list) do

@@ -76,12 +76,14 @@ local function checkTable(a) return assert(type(a) == 'table') and a end
 local plainRecord = {encode = checkTable, decode = checkTable}
 
 -- A queue is buffered as its array. Operations change a decoded working copy.
--- The array has six more elements once the queue needs any of them.
+-- The array has eight more elements once the queue needs any of them.
 local EMPTY_QUEUE = {0, 0, false, '', '', '', '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+
+local NO_PAUSE = {At = 0, Until = 0}
 
 local queueRecord = {
   encode = checkTable,
-  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 6) and a end,
+  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 8) and a end,
 }
 
 local function encodeQueue(q)
@@ -95,6 +97,7 @@ local function encodeQueue(q)
   }
   if q.Extended or c.Cancelled > 0 then
     a[28], a[29], a[30], a[31], a[32], a[33] = c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window
+    a[34], a[35] = q.Pause.At, q.Pause.Until
   end
   return a
 end
@@ -103,6 +106,7 @@ local function decodeQueue(a)
   return {
     Revision = a[1], Next = a[2], Paused = a[3], Cursor = a[4], Turn = a[5], Namespace = a[6], Removal = a[7],
     WaitingSince = a[25], Extended = a[31] or false, Settings = a[32] or NONE, Window = a[33] or false,
+    Pause = a[35] and {At = a[34], Until = a[35]} or NO_PAUSE,
     Counts = {
       ready = a[8], scheduled = a[9], blocked = a[10], processing = a[11], failed = a[12],
       bytes = a[26], failedBytes = a[27], waiting = a[29] or 0, periodic = a[30] or 0,
@@ -118,5 +122,6 @@ end
 -- restartsWait reports whether the change from the array a to q sets WaitingSince.
 local function restartsWait(q, a)
   local paused, ready, claimed = a[3], a[8], a[15]
-  return q.Counters.Claimed ~= claimed or paused and not q.Paused or ready == 0 and q.Counts.ready > 0
+  local resumed = not q.Paused and (paused or (a[35] or 0) ~= 0 and q.Pause.Until == 0)
+  return q.Counters.Claimed ~= claimed or resumed or ready == 0 and q.Counts.ready > 0
 end

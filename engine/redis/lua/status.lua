@@ -42,11 +42,12 @@ function Queue:status()
   local r = self:visible()
   local n = r.Counts
   behind = min(behind, n.scheduled)
+  local pausedUntil = tx.pauseEnd(r.Pause)
   return {
     Pending = n.ready + n.scheduled + n.blocked, Processing = n.processing,
     Ready = n.ready + behind, Scheduled = n.scheduled - behind, Blocked = n.blocked,
     Failed = n.failed, Overdue = n.processing > 0 and self:overdue() or 0,
-    Paused = r.Paused, FailedNamespace = r.Namespace, Counters = r.Counters,
+    Paused = r.Paused or pausedUntil ~= nil, PausedUntil = pausedUntil, FailedNamespace = r.Namespace, Counters = r.Counters,
     Waiting = n.waiting, Periodic = n.periodic, Settings = publicSettings(r.Settings),
   }
 end
@@ -91,7 +92,10 @@ end
 function calls.due(names, at)
   local queues, step = tx.selectQueues(names, at)
   for _, q in ipairs(queues) do
-    if not q.Paused and q.Removal == '' then
+    local n = q.Counts
+    if q.Removal == '' and q:paused() then
+      noteTime(step, n.ready + n.scheduled + n.blocked + n.periodic > 0 and tx.pauseEnd(q.Pause))
+    elseif q.Removal == '' then
       local tick, allowed, refill = q:nextTick(), q:allowance()
       if tick and tick <= tx.now or q:needsCorrection() then return {Found = q.name} end
       noteTime(step, tick)

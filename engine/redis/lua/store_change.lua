@@ -14,6 +14,7 @@ function calls.ReplacePayloadChange(c) tx.replacePayload(c.Receipt, c.Payload) e
 function calls.ReapChange(c) return {Returned = tx.reapOne(c.Receipt, c.MaxExpiries)} end
 function calls.ReprocessChange(c) tx.reprocess(c.FailedName, c.Options) end
 function calls.PurgeChange(c) tx.purge(c.Options.Namespace, c.FailedName, c.Options.Only) end
+function calls.PauseChange(c) tx.pause(c.Queue, c.Options) end
 function calls.CursorChange(c) tx.writable(c.Queue).Cursor = c.Cursor end
 
 function calls.apply(change)
@@ -30,12 +31,6 @@ function calls.update(changes)
     out[i] = outcome
   end
   return out
-end
-
-function calls.setPaused(name, paused)
-  local q = tx.writable(name)
-  q.Paused = paused
-  if q.Counts.periodic > 0 then tx.announce('+', name) end
 end
 
 function calls.setNamespace(name, namespace)

@@ -137,7 +137,7 @@ func commitAndDie(args []string) error {
 		return sync()
 	}))
 	if err == nil {
-		err = s.Pause(ctx, args[1]) // a new log's header has an fsync of its own
+		err = s.Pause(ctx, args[1], queue.PauseOptions{}) // a new log's header has an fsync of its own
 	}
 	if armed = true; err == nil {
 		_, err = s.Enqueue(ctx, queueName, message(args[1]))

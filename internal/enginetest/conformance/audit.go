@@ -86,6 +86,7 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	n.Pending = n.Ready + n.Scheduled + n.Blocked
 	n.Failed = got.Failed
 	n.Paused = got.Paused
+	n.PausedUntil = got.PausedUntil
 	n.FailedNamespace = got.FailedNamespace
 	n.Counters = got.Counters
 	periodic, err := s.Store.ListPeriodic(s.ctx, name)

@@ -128,12 +128,12 @@ func (s *fixture) deleteQueue(name string) {
 
 func (s *fixture) pause(name string) {
 	s.Helper()
-	s.must(s.Store.Pause(s.ctx, name))
+	s.must(s.Store.Pause(s.ctx, name, queue.PauseOptions{}))
 }
 
 func (s *fixture) resume(name string) {
 	s.Helper()
-	s.must(s.Store.Resume(s.ctx, name))
+	s.must(s.Store.Resume(s.ctx, name, queue.ResumeOptions{}))
 }
 
 // keepFailedIn sets the failed namespace of a queue.

@@ -38,8 +38,8 @@ func (s *fixture) calls() []call {
 		{"Clear", func(ctx context.Context) error { return errOf(s.Store.Clear(ctx, mail, queue.ClearOptions{})) }},
 		{"DeleteQueue", func(ctx context.Context) error { return errOf(s.Store.DeleteQueue(ctx, "x")) }},
 		{"Purge", func(ctx context.Context) error { return s.Store.Purge(ctx, queue.Ref{Queue: mail, ID: "failed"}) }},
-		{"Pause", func(ctx context.Context) error { return s.Store.Pause(ctx, mail) }},
-		{"Resume", func(ctx context.Context) error { return s.Store.Resume(ctx, mail) }},
+		{"Pause", func(ctx context.Context) error { return s.Store.Pause(ctx, mail, queue.PauseOptions{}) }},
+		{"Resume", func(ctx context.Context) error { return s.Store.Resume(ctx, mail, queue.ResumeOptions{}) }},
 		{"SetFailedNamespace", func(ctx context.Context) error {
 			return s.Store.SetFailedNamespace(ctx, mail, "bad")
 		}},

@@ -2,7 +2,9 @@ package conformance
 
 import (
 	"fmt"
+	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -14,6 +16,11 @@ var pauseCases = []testCase{
 	{"a queue without messages", pauseUnknown},
 	{"it outlives the messages", pauseOutlives},
 	{"settings are independent", pauseIndependent},
+	{"a timed pause ends by itself", pauseTimed},
+	{"a pause is never shortened", pauseLongest},
+	{"a resume ends a timed pause", pauseTimedResume},
+	{"in the commit that returns a message", pauseWithRelease},
+	{"a wrong clock does not prolong it", pauseWrongClock},
 }
 
 func pauseClaims(s *fixture) {
@@ -82,8 +89,8 @@ func pauseUnknown(s *fixture) {
 	s.takes(mail, 5, "")
 	s.resume(mail)
 	s.takes(mail, 5, "a")
-	s.refuses(queue.ErrInvalidName, func() error { return s.Store.Pause(s.ctx, "a/") })
-	s.refuses(queue.ErrInvalidName, func() error { return s.Store.Resume(s.ctx, "a/") })
+	s.refuses(queue.ErrInvalidName, func() error { return s.Store.Pause(s.ctx, "a/", queue.PauseOptions{}) })
+	s.refuses(queue.ErrInvalidName, func() error { return s.Store.Resume(s.ctx, "a/", queue.ResumeOptions{}) })
 }
 
 func pauseOutlives(s *fixture) {
@@ -115,4 +122,74 @@ func pauseIndependent(s *fixture) {
 	s.keepFailedIn(mail, "")
 	s.pause(mail)
 	check(true, "2", "")
+}
+
+func (s *fixture) pauseFor(name string, d time.Duration) {
+	s.Helper()
+	s.must(s.Store.Pause(s.ctx, name, queue.PauseOptions{For: d}))
+}
+
+func pauseTimed(s *fixture) {
+	s.pauseFor(mail, time.Hour)
+	until := s.Now().Add(time.Hour)
+	p := s.parkDue(mail)
+	s.put(mail, "a")
+	s.Advance(time.Hour - time.Millisecond)
+	p.stillBlocked()
+	s.takes(mail, 1, "")
+	equal(s, "paused", s.status(mail).Paused, true)
+	s.sameTime("paused until", s.status(mail).PausedUntil, until)
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByPause, Until: until})
+	s.wantFindings("warning paused mail")
+	next, _, err := s.Store.NextDue(s.ctx, mail)
+	s.must(err)
+	s.sameTime("next due", next, until)
+
+	p.returns(func() { s.Advance(time.Millisecond) })
+	equal(s, "paused", s.status(mail).Paused, false)
+	s.sameTime("paused until", s.status(mail).PausedUntil, time.Time{})
+	s.wantFindings("") // the wait for a worker has only just begun
+	s.take(mail, "a")
+	s.refuses(queue.ErrInvalid, func() error { return s.Store.Pause(s.ctx, mail, queue.PauseOptions{For: -1}) })
+}
+
+func pauseLongest(s *fixture) {
+	s.pauseFor(mail, minute)
+	s.pauseFor(mail, time.Hour)
+	s.pauseFor(mail, 2*minute)
+	s.sameTime("paused until", s.status(mail).PausedUntil, s.Now().Add(time.Hour))
+	s.pause(mail)
+	s.pauseFor(mail, minute)
+	s.sameTime("paused until", s.status(mail).PausedUntil, time.Time{})
+	s.Advance(2 * time.Hour)
+	equal(s, "paused", s.status(mail).Paused, true)
+}
+
+func pauseTimedResume(s *fixture) {
+	s.put(mail, "a")
+	s.pauseFor(mail, time.Hour)
+	s.parkDue(mail).returns(func() { s.resume(mail) })
+	s.take(mail, "a")
+}
+
+func pauseWithRelease(s *fixture) {
+	s.puts(mail, "a", "b")
+	release := queue.ReleaseChange{Receipt: s.running()}
+	pause := queue.PauseChange{Queue: mail, Options: queue.PauseOptions{For: minute}}
+	s.update(release, pause)
+	s.takes(mail, 2, "")
+	s.Advance(minute)
+	s.refusedAt(1, queue.ErrStale, pause, release)
+	equal(s, "failures", s.takes(mail, 2, "a b")[0].Failures, 0)
+}
+
+func pauseWrongClock(s *fixture) {
+	s.puts(mail, "a", "b")
+	s.whileAhead(year, func() { s.pauseFor(mail, minute) })
+	s.ack(s.take(mail, "a").Receipt)
+
+	s.whileAhead(minute, func() { s.pauseFor(mail, minute) }) // a small step is waited out
+	s.takes(mail, 1, "")
+	s.Advance(2 * minute)
+	s.take(mail, "b")
 }

@@ -89,9 +89,9 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	case DeleteQueue:
 		a.Count, err = s.DeleteQueue(ctx, st.Queue)
 	case Pause:
-		err = s.Pause(ctx, st.Queue)
+		err = s.Pause(ctx, st.Queue, queue.PauseOptions{})
 	case Resume:
-		err = s.Resume(ctx, st.Queue)
+		err = s.Resume(ctx, st.Queue, queue.ResumeOptions{})
 	case Namespace:
 		err = s.SetFailedNamespace(ctx, st.Queue, st.Space)
 	case Configure:

@@ -167,11 +167,13 @@ func (s *sim) pauseQueue(r dice) {
 
 // setPaused tries until it succeeds.
 func (s *sim) setPaused(paused bool) {
-	change := queue.Store.Resume
-	if paused {
-		change = queue.Store.Pause
+	change := func(ctx context.Context, store queue.Store) error {
+		if paused {
+			return store.Pause(ctx, pausedQueue, queue.PauseOptions{})
+		}
+		return store.Resume(ctx, pausedQueue, queue.ResumeOptions{})
 	}
-	for s.call(func(ctx context.Context, store queue.Store) error { return change(store, ctx, pausedQueue) }) != nil {
+	for s.call(change) != nil {
 		s.sleep(5 * time.Second)
 	}
 	s.note(aboutFaults, "queue %s is paused: %t", pausedQueue, paused)

@@ -205,9 +205,9 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 			return mustBe(err, queue.ErrGone)
 		}},
 		{"cursor", func() error { _, err := s.Cursor(ctx, "next"); return err }},
-		{"pause", func() error { return s.Pause(ctx, "lease") }},
+		{"pause", func() error { return s.Pause(ctx, "lease", queue.PauseOptions{}) }},
 		{"claim of a paused queue", take(0, queue.ClaimOptions{})},
-		{"resume", func() error { return s.Resume(ctx, "lease") }},
+		{"resume", func() error { return s.Resume(ctx, "lease", queue.ResumeOptions{}) }},
 		{"purge from a namespace", func() error {
 			page, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: "aside"}, queue.ListOptions{})
 			if err == nil {

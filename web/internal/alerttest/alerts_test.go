@@ -31,7 +31,7 @@ var faults = []struct {
 	}, nil},
 	{"paused queue", onMemory, func(f *fixture) {
 		f.enqueue(queue.Message{})
-		check(f.t, f.store.Pause(f.t.Context(), "q"))
+		check(f.t, f.store.Pause(f.t.Context(), "q", queue.PauseOptions{}))
 		f.moveClock(time.Hour)
 	}, nil},
 	{"unclaimed work", onMemory, func(f *fixture) {

@@ -15,13 +15,27 @@ type queueIn struct {
 	Queue string `json:"queue" required:"true"`
 }
 
-func pause(ctx context.Context, s *Server, in queueIn) (nothing, error) {
-	_, err := s.resolve(ctx, s.Store.Pause(ctx, in.Queue))
+type resumeIn struct {
+	queueIn
+	Group string `json:"group" doc:"only this group; default: the queue itself"`
+}
+
+type pauseIn struct {
+	resumeIn
+	ForMS int64 `json:"for_ms" doc:"the length of the pause; 0: until it is resumed. A longer pause stays in force"`
+}
+
+func pause(ctx context.Context, s *Server, in pauseIn) (nothing, error) {
+	o := queue.PauseOptions{Group: in.Group}
+	if err := forms.SetDuration(&o.For, "for_ms", in.ForMS); err != nil {
+		return nothing{}, err
+	}
+	_, err := s.resolve(ctx, s.Store.Pause(ctx, in.Queue, o))
 	return nothing{}, err
 }
 
-func resume(ctx context.Context, s *Server, in queueIn) (nothing, error) {
-	_, err := s.resolve(ctx, s.Store.Resume(ctx, in.Queue))
+func resume(ctx context.Context, s *Server, in resumeIn) (nothing, error) {
+	_, err := s.resolve(ctx, s.Store.Resume(ctx, in.Queue, queue.ResumeOptions{Group: in.Group}))
 	return nothing{}, err
 }
 

@@ -103,13 +103,13 @@ func (u *uncertainStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue
 		func(e *queue.UncertainError, out []queue.Returned) { e.Returned = out })
 }
 
-func (u *uncertainStore) Pause(ctx context.Context, q string) error {
-	_, err := uncertainly(u, "pause", func() (nothing, error) { return nothing{}, u.Store.Pause(ctx, q) }, noResults)
+func (u *uncertainStore) Pause(ctx context.Context, q string, o queue.PauseOptions) error {
+	_, err := uncertainly(u, "pause", func() (nothing, error) { return nothing{}, u.Store.Pause(ctx, q, o) }, noResults)
 	return err
 }
 
-func (u *uncertainStore) Resume(ctx context.Context, q string) error {
-	_, err := uncertainly(u, "resume", func() (nothing, error) { return nothing{}, u.Store.Resume(ctx, q) }, noResults)
+func (u *uncertainStore) Resume(ctx context.Context, q string, o queue.ResumeOptions) error {
+	_, err := uncertainly(u, "resume", func() (nothing, error) { return nothing{}, u.Store.Resume(ctx, q, o) }, noResults)
 	return err
 }
 

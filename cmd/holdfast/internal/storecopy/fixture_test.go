@@ -117,11 +117,11 @@ func fill(s store) store {
 		must(s.Retry(ctx, claimed("mail/out", "bad", "k"), queue.RetryOptions{MaxFailures: 1, Cause: "bounced"}))
 	}
 	enqueue(s, "mail/out", "paused", "", 0)
-	check(s.Pause(ctx, "mail/out"))
+	check(s.Pause(ctx, "mail/out", queue.PauseOptions{}))
 	check(s.Ack(ctx, claimed("drained", "done", "")))
 	must(s.Update(ctx, queue.CursorChange{Queue: "drained", Cursor: "offset\n42"}))
-	check(s.Pause(ctx, "blank"))
-	check(s.Resume(ctx, "blank"))
+	check(s.Pause(ctx, "blank", queue.PauseOptions{}))
+	check(s.Resume(ctx, "blank", queue.ResumeOptions{}))
 	return s
 }
 
@@ -166,7 +166,7 @@ func wantClosed(t *testing.T, s store) {
 	t.Helper()
 	for i, err := range []error{
 		errOf(s.Status(ctx, queue.StatusOptions{})), errOf(s.Wait(ctx, queue.WaitOptions{Queues: []string{"new"}})),
-		s.WaitDue(ctx), s.Pause(ctx, "new"), errOf(s.Enqueue(ctx, "new", queue.Message{Payload: []byte("1")})),
+		s.WaitDue(ctx), s.Pause(ctx, "new", queue.PauseOptions{}), errOf(s.Enqueue(ctx, "new", queue.Message{Payload: []byte("1")})),
 		errOf(s.Claim(ctx, "mail", queue.ClaimOptions{})), errOf(s.Reap(ctx, queue.ReapOptions{})),
 		errOf(s.DeleteQueue(ctx, "mail")), errOf(s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})),
 	} {

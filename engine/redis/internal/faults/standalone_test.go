@@ -86,12 +86,12 @@ func TestMaxMemory(t *testing.T) {
 	s := redistest.Start(t, redistest.Options{})
 	l := startLoad(t, s.URL("jobs"))
 	l.survive(func() {
-		must(t, l.store.Pause(t.Context(), "work"))
+		must(t, l.store.Pause(t.Context(), "work", queue.PauseOptions{}))
 		l.await(100, enqueued)
 		s.Must(t, "CONFIG", "SET", "maxmemory", "1")
 		l.await(10, full)
 		s.Must(t, "SCRIPT", "FLUSH")
-		must(t, l.store.Resume(t.Context(), "work"))
+		must(t, l.store.Resume(t.Context(), "work", queue.ResumeOptions{}))
 		redistest.Await(t, "the workers to drain a full server", func() bool {
 			status, err := l.store.Status(t.Context(), queue.StatusOptions{Queues: []string{"work"}})
 			must(t, err)

@@ -94,6 +94,7 @@ func (r *queueRow) columns(list []column) []column {
 		{"total_completed", &c.Completed}, {"total_retried", &c.Retried}, {"total_released", &c.Released},
 		{"total_reaped", &c.Reaped}, {"total_failed", &c.Failed}, {"total_reprocessed", &c.Reprocessed},
 		{"total_cleared", &c.Cleared}, {"total_purged", &c.Purged}, {"total_damaged", &c.Damaged},
+		{"paused_at", &r.Pause.At}, {"paused_until", &r.Pause.Until},
 		{"waiting_since", &r.WaitingSince}, {"live_bytes", &n.Bytes}, {"failed_bytes", &n.FailedBytes},
 	}...)
 }

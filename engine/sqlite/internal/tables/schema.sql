@@ -27,7 +27,9 @@ CREATE TABLE holdfast_queues (
   per_ms            INTEGER NOT NULL DEFAULT 0,
   rate_window       TEXT NOT NULL DEFAULT '',   -- JSON: recent claims
   extended          INTEGER NOT NULL DEFAULT 0, -- 1: it may have notes or priorities
-  paused            INTEGER NOT NULL DEFAULT 0,
+  paused            INTEGER NOT NULL DEFAULT 0, -- 1: until it is resumed
+  paused_at         INTEGER NOT NULL DEFAULT 0, -- start and end of a timed pause, which may be over
+  paused_until      INTEGER NOT NULL DEFAULT 0,
   cursor            TEXT NOT NULL DEFAULT '',
   failed_namespace  TEXT NOT NULL DEFAULT '',
   next_seq          INTEGER NOT NULL DEFAULT 0,

@@ -107,8 +107,12 @@ var returnScenarios = []Scenario{
 		},
 	}},
 	{Name: "pause", Setup: storetest.WithThree, Steps: []Step{
-		func(ctx context.Context, s *holdfast.Store, r Receipts) error { return s.Pause(ctx, "mail") },
-		func(ctx context.Context, s *holdfast.Store, r Receipts) error { return s.Resume(ctx, "mail") },
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			return s.Pause(ctx, "mail", queue.PauseOptions{})
+		},
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			return s.Resume(ctx, "mail", queue.ResumeOptions{})
+		},
 	}},
 	{Name: "failed-namespace", Setup: storetest.WithClaims, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {

@@ -94,7 +94,7 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 		}
 	}
 	mustEnqueue(t, s, "mail", messages...)
-	mustDo(t, s.Pause(ctx, "mail"), storetest.LeaveDeadOwner(dir))
+	mustDo(t, s.Pause(ctx, "mail", queue.PauseOptions{}), storetest.LeaveDeadOwner(dir))
 	exhaust()
 	for range 2 * disk.ReserveFiles {
 		if _, err := reexec.Start(t, "die at the rename of a recovery", dir).Rest(); reexec.KilledBy(err) != syscall.SIGKILL {
@@ -102,7 +102,7 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 		}
 	}
 	exhaust()
-	mustDo(t, second(s.Recover(ctx)), s.Resume(ctx, "mail"))
+	mustDo(t, second(s.Recover(ctx)), s.Resume(ctx, "mail", queue.ResumeOptions{}))
 
 	// Each batch has a new worker process, which needs a new holder file.
 	for range len(messages) / 200 {

@@ -39,6 +39,18 @@ func ParseDelay(s string) (time.Duration, error) {
 	return d, nil
 }
 
+// ParseLength parses the value of a flag that needs a positive duration.
+func ParseLength(flag, s string) (time.Duration, error) {
+	d, err := ParseDuration(s)
+	if err != nil {
+		return 0, clierr.Usagef("%s %q: must be a duration such as 90s, 5m or 7d", flag, s)
+	}
+	if d < time.Millisecond || d > rules.MaxLease {
+		return 0, clierr.Usagef("%s %s: must be from 1ms to %s", flag, s, maxHours)
+	}
+	return d, nil
+}
+
 // NoTimeout represents --timeout=none.
 const NoTimeout time.Duration = -1
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/uncertain"
@@ -16,18 +17,32 @@ import (
 
 // PauseCommand returns the pause command.
 func PauseCommand(sess *session.Session) *cobra.Command {
-	return &cobra.Command{
+	var length string
+	cmd := &cobra.Command{
 		Use:   "pause QUEUE...",
 		Short: "Stop delivering messages from queues",
-		Long: `Stop workers from claiming messages until you run "holdfast resume". Producers
-can still enqueue, and processing messages can finish. You can pause a queue
-before its first message arrives.`,
-		Example: `  holdfast pause mail`,
-		Args:    cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return eachQueue(sess, cmd, args, "paused", session.Store.Pause, isNew)
+		Long: `Stop workers from claiming messages until you run "holdfast resume", or until
+the time given with --for is over. Producers can still enqueue, and processing
+messages can finish. You can pause a queue before its first message arrives.
+
+A pause never shortens an earlier one. To do that, resume the queue first.`,
+		Example: `  holdfast pause mail
+  holdfast pause mail --for 10m`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var o queue.PauseOptions
+			if cmd.Flags().Changed("for") {
+				o.For, err = flagval.ParseLength("--for", length)
+				if err != nil {
+					return err
+				}
+			}
+			pause := func(s session.Store, ctx context.Context, q string) error { return s.Pause(ctx, q, o) }
+			return eachQueue(sess, cmd, args, "paused", pause, isNew)
 		},
 	}
+	cmd.Flags().StringVar(&length, "for", "", "resume automatically after this `duration`")
+	return cmd
 }
 
 // isNew reports whether the queue is known not to exist.
@@ -79,7 +94,10 @@ func ResumeCommand(sess *session.Session) *cobra.Command {
 		Example: `  holdfast resume mail`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return eachQueue(sess, cmd, args, "resumed", session.Store.Resume, func(context.Context, session.Store, string) bool { return false })
+			resume := func(s session.Store, ctx context.Context, q string) error {
+				return s.Resume(ctx, q, queue.ResumeOptions{})
+			}
+			return eachQueue(sess, cmd, args, "resumed", resume, func(context.Context, session.Store, string) bool { return false })
 		},
 	}
 }

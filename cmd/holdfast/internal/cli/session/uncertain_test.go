@@ -85,7 +85,9 @@ func (f *uncertainStore) LookupFailed(_ context.Context, name string, o queue.Fa
 	return queue.Entry{FailedName: name, Queue: "chat", ID: "m", Namespace: o.Namespace}, nil
 }
 
-func (f *uncertainStore) Pause(context.Context, string) error { return f.err(queue.UncertainError{}) }
+func (f *uncertainStore) Pause(context.Context, string, queue.PauseOptions) error {
+	return f.err(queue.UncertainError{})
+}
 
 func (f *uncertainStore) SetFailedNamespace(context.Context, string, string) error {
 	return f.err(queue.UncertainError{})

@@ -72,10 +72,10 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	e := d.entry
 	switch d.verb {
 	case "pause":
-		_, err := uncertain.Resolve(ctx, s, s.Pause(ctx, d.queue))
+		_, err := uncertain.Resolve(ctx, s, s.Pause(ctx, d.queue, queue.PauseOptions{}))
 		return "paused " + d.queue, err
 	case "resume":
-		_, err := uncertain.Resolve(ctx, s, s.Resume(ctx, d.queue))
+		_, err := uncertain.Resolve(ctx, s, s.Resume(ctx, d.queue, queue.ResumeOptions{}))
 		return "resumed " + d.queue, err
 	case "requeue":
 		return d.requeue(ctx, s)

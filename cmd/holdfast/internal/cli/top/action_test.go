@@ -154,8 +154,8 @@ func (*refusingStore) LookupFailed(_ context.Context, name string, _ queue.Faile
 	return queue.Entry{}, queue.ErrNotFailed
 }
 
-func (r *refusingStore) Pause(context.Context, string) error  { return r.err }
-func (r *refusingStore) Resume(context.Context, string) error { return r.err }
+func (r *refusingStore) Pause(context.Context, string, queue.PauseOptions) error   { return r.err }
+func (r *refusingStore) Resume(context.Context, string, queue.ResumeOptions) error { return r.err }
 func (r *refusingStore) Purge(context.Context, queue.Ref) error {
 	return r.err
 }
