@@ -78,6 +78,7 @@ type Finding struct {
 	//	low_space        little disk space, inodes or server memory
 	//	stuck_lock       a writer holds the lock and does not finish
 	//	needs_recovery   a writer died inside a commit
+	//	damaged_index    a commit has found a damaged part of the index
 	//	too_few_replicas writes cannot be confirmed
 	//	unavailable      the store cannot be read
 	Code string

@@ -18,6 +18,10 @@ var (
 	// directory and restore again.
 	ErrInterruptedRestore = disk.ErrInterruptedRestore
 
+	// ErrLockMissing is returned when the store is complete except for its lock
+	// file. See RecreateLock.
+	ErrLockMissing = disk.ErrLockMissing
+
 	// ErrFilesystem is returned for a network filesystem, and for one without
 	// flock or directory fsync.
 	ErrFilesystem = disk.ErrFilesystem
@@ -55,7 +59,7 @@ func (e *StaleLockError) Reason() string {
 	o := e.Owner
 	switch {
 	case o.Token == "":
-		return "a process died during a commit (its record in the lock file is unreadable)"
+		return "a process may have died during a commit (the lock file has no readable record)"
 	case o.Uncertain:
 		return fmt.Sprintf("a process left a commit that may not be durable (pid %d on %s, at %s)", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
 	}

@@ -15,8 +15,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Health implements queue.Store. It adds the findings stuck_lock, needs_recovery
-// and low_space, and never recovers the store.
+// Health implements queue.Store. It adds the findings stuck_lock, needs_recovery,
+// damaged_index and low_space, and never recovers the store.
 //
 // It reads the last commit through descriptors of its own, so it does not wait
 // behind this handle's other calls. If the lock is taken, it watches for progress
@@ -30,6 +30,7 @@ func (s *Store) Health(ctx context.Context, o queue.HealthOptions) (queue.Health
 		return queue.Health{}, err
 	}
 	if check.view != nil { // otherwise the report says why the store is unreadable
+		check.addDamage(report)
 		if err := report.AddError(ctx, check.addLock(ctx, report)); err != nil {
 			return queue.Health{}, err
 		}
@@ -94,6 +95,18 @@ func (c *healthCheck) load(ctx context.Context) (err error) {
 		c.view, err = s.unlockedView(c.handles)
 	}
 	return err
+}
+
+// addDamage adds a finding for each index object that stops compaction. Collect
+// deletes nothing while there is one, so the read needs no lock.
+func (c *healthCheck) addDamage(report *core.Report) {
+	for _, d := range c.view.base.Tree.Damaged() {
+		report.Add(queue.Finding{
+			Code: diag.FindingDamagedIndex, Severity: queue.Problem,
+			Detail: fmt.Sprintf("%s is damaged (%s); calls that need its records fail, and no space is freed", disk.IndexPath(d.Object), d.Reason),
+			Remedy: "put that file back from a copy of the store; or let the workers finish what they can, and move to a new store or a restored backup",
+		})
+	}
 }
 
 // addLock adds the findings about the transfer lock.

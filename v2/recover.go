@@ -4,6 +4,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -47,6 +48,29 @@ func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 		return nil
 	}})
 	return out, err
+}
+
+// RecreateLock creates the lock file of a store for which Open returns
+// ErrLockMissing. Stop every program that uses the store first: one that still
+// holds the deleted file could commit at the same time as another.
+//
+// On nil the lock file is durable and the store needs recovery: open it and call
+// [Store.Recover]. After an error the call may be repeated. It does nothing to a
+// store that has its lock file.
+func RecreateLock(ctx context.Context, dir string, o *Options) error {
+	s, err := newStore(dir, o, false)
+	if err != nil {
+		return err
+	}
+	root, err := lockRoot(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer root.Close() // releases the lock
+	if err := disk.CheckComplete(root, s.dir); !errors.Is(err, ErrLockMissing) {
+		return err
+	}
+	return disk.CreateStaleLock(root)
 }
 
 // Resolve reports whether the uncertain commit u happened, recovering from it

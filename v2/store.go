@@ -121,7 +121,8 @@ func (o *Options) fill() error {
 
 // Open opens an existing store. An empty dir is the current directory. It
 // creates and repairs nothing. Errors include queue.ErrNoStore, ErrInterruptedInit,
-// ErrInterruptedRestore, queue.ErrUnsafe, ErrFilesystem, queue.ErrVersion and queue.ErrCorrupt.
+// ErrInterruptedRestore, ErrLockMissing, queue.ErrUnsafe, ErrFilesystem,
+// queue.ErrVersion and queue.ErrCorrupt.
 //
 // A store that needs recovery opens too. Changes then return ErrStaleLock until
 // Recover, unless there is consent (Options.OnDeadOwner).

@@ -3,16 +3,27 @@ package sqlite
 import (
 	"cmp"
 	"flag"
+	"hash/crc32"
 	"math/rand/v2"
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/workertest"
 )
 
-func TestConformance(t *testing.T) { conformance.Run(t, openEngine) }
+// The race detector slows the driver, which is translated C, about eight times.
+// Such a run gets a fixed eighth of the cases.
+func TestConformance(t *testing.T) {
+	conformance.Run(t, func(t *testing.T) conformance.Engine {
+		if testrun.RaceDetector() && !testrun.Exhaustive() && crc32.ChecksumIEEE([]byte(t.Name()))%8 != 0 {
+			t.Skip("run without the race detector")
+		}
+		return openEngine(t)
+	})
+}
 
 func TestWorker(t *testing.T) { workertest.Run(t, openEngine) }
 

@@ -24,6 +24,7 @@ const (
 	FindingLowSpace      = "low_space"        // of disk space, inodes or server memory
 	FindingStuckLock     = "stuck_lock"       // a writer holds the lock and does not finish
 	FindingNeedsRecovery = "needs_recovery"   // a writer died inside a commit
+	FindingDamagedIndex  = "damaged_index"    // compaction has found a damaged index object
 	FindingReplicas      = "too_few_replicas" // writes cannot be confirmed
 	FindingUnavailable   = "unavailable"      // the store cannot be read
 )

@@ -104,8 +104,9 @@ func AwaitComplete(ctx context.Context, fsys fsguard.FS, dir string, allowUnsafe
 }
 
 // CheckComplete returns an error if a part of the store is missing. A namespace
-// without a state and without objects is an interrupted creation; any other gap
-// is corruption. The caller holds the root's lock.
+// without a state and without objects is an interrupted creation. Any other gap
+// is corruption, unless only the lock file is missing. The caller holds the
+// root's lock.
 func CheckComplete(root fsguard.Dir, dir string) error {
 	space, err := OpenDir(root, NamespaceDir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -125,8 +126,10 @@ func CheckComplete(root fsguard.Dir, dir string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range []string{FormatFile, LockFile, ObjectsDir} {
+	for _, name := range []string{FormatFile, ObjectsDir, LockFile} {
 		switch _, err := space.Lstat(name); {
+		case errors.Is(err, fs.ErrNotExist) && name == LockFile:
+			return fmt.Errorf("%s: %w", dir, ErrLockMissing)
 		case errors.Is(err, fs.ErrNotExist):
 			return &CorruptError{File: name, Offset: -1, Reason: "missing"}
 		case err != nil:

@@ -5,6 +5,8 @@ package disk
 import (
 	"fmt"
 	"slices"
+
+	"example.com/holdfast/internal/fsguard"
 )
 
 // OwnsRecord reports whether the record in a stale lock belongs to this
@@ -69,4 +71,23 @@ func (s *Session) Recover(l *Lock) (temps int, err error) {
 // remember returns a copy of list with o added, dropping the oldest if it is full.
 func remember(list []Outcome, o Outcome) []Outcome {
 	return slices.Concat(list[max(0, len(list)+1-MaxResolved):], []Outcome{o})
+}
+
+// CreateStaleLock creates a missing lock file as needing recovery, because the
+// old one may have recorded an unfinished commit. A crash leaves no file or one
+// without a blank record, which needs recovery too.
+func CreateStaleLock(root fsguard.Dir) error {
+	space, err := OpenDir(root, NamespaceDir)
+	if err != nil {
+		return err
+	}
+	defer space.Close()
+	err = CreateSynced(space, LockFile, func(f fsguard.File) error {
+		_, err := f.WriteAt(EncodeOwner(Owner{}), 0)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return SyncError(space.Sync())
 }

@@ -54,18 +54,29 @@ type NameFunc func() (string, error)
 
 // Maintain flushes the buffer if it is full, and then compacts the levels that
 // are too large. The work is proportional to the size of the buffer. On an
-// error the tree is unchanged.
+// error the tree is unchanged. A damaged object is not an error; see [Damage].
 func (t *Tree) Maintain(cfg Config, name NameFunc) ([]Object, error) {
 	size, old, err := t.encode(cfg.MinAge)
 	t.commits++
 	if err != nil || old < cfg.BufferBytes && size < cfg.MaxBufferBytes {
 		return nil, err
 	}
-	c := t.newCompaction(cfg, name)
+	levels := t.recheckedLevels()
+	for { // each repetition has fewer levels that it may read
+		objects, err := t.newCompaction(cfg, name, levels).flushAndCompact(compactionRatio * size)
+		damage := damageIn(err)
+		if damage == nil || !t.version.r.mark(levels, damage) {
+			return objects, err
+		}
+	}
+}
+
+// flushAndCompact flushes the buffer and compacts about limit bytes at most.
+func (c *compaction) flushAndCompact(limit int) ([]Object, error) {
 	if err := c.flush(); err != nil {
 		return nil, err
 	}
-	for budget := c.written + compactionRatio*size; c.written < budget; {
+	for budget := c.written + limit; c.written < budget; {
 		depth := c.fullestLevel()
 		if depth < 0 {
 			break
@@ -86,7 +97,12 @@ func (t *Tree) Compact(cfg Config, name NameFunc, flush bool, from int) (objects
 	if _, _, err := t.encode(0); err != nil {
 		return nil, -1, err
 	}
-	c := t.newCompaction(cfg, name)
+	levels := t.recheckedLevels()
+	if depth := firstDamaged(levels); depth < len(levels) {
+		d := levels[depth].Damage
+		return nil, -1, &CorruptError{d.Object, -1, d.Reason}
+	}
+	c := t.newCompaction(cfg, name, levels)
 	for depth = from; depth < len(c.levels) && c.levels[depth].Entries == 0; {
 		depth++
 	}
@@ -118,8 +134,8 @@ type compaction struct {
 	flushed bool
 }
 
-func (t *Tree) newCompaction(cfg Config, name NameFunc) *compaction {
-	return &compaction{Config: cfg, tree: t, name: name, levels: slices.Clone(t.version.levels), created: map[string][]entry{}}
+func (t *Tree) newCompaction(cfg Config, name NameFunc, levels []Level) *compaction {
+	return &compaction{Config: cfg, tree: t, name: name, levels: slices.Clone(levels), created: map[string][]entry{}}
 }
 
 // fullestLevel returns the level that most exceeds its size limit, or -1.
@@ -127,7 +143,7 @@ func (c *compaction) fullestLevel() int {
 	fullest := -1
 	worst := 1.0
 	limit := float64(c.SegmentBytes) / 2
-	for depth, l := range c.levels {
+	for depth, l := range c.levels[:firstDamaged(c.levels)] {
 		if ratio := float64(l.Bytes) / limit; ratio > worst {
 			fullest = depth
 			worst = ratio
@@ -137,17 +153,22 @@ func (c *compaction) fullestLevel() int {
 	return fullest
 }
 
-// level returns a copy of a level's segment list, adding the level if needed.
+// level returns a copy of a level's segment list. If there is no such level, or
+// it is damaged, it inserts an empty one.
 func (c *compaction) level(depth int) ([]Segment, error) {
-	if depth == len(c.levels) {
-		c.levels = append(c.levels, Level{})
+	if depth == firstDamaged(c.levels) {
+		c.levels = slices.Insert(c.levels, depth, Level{})
 	}
-	segments, err := c.tree.version.r.segments(c.levels[depth])
-	return slices.Clone(segments), err
+	l := c.levels[depth]
+	segments, err := c.tree.version.r.segments(l)
+	if err != nil {
+		return nil, &inputError{l.Manifest.Object, err}
+	}
+	return slices.Clone(segments), nil
 }
 
 func (c *compaction) setLevel(depth int, segments []Segment) {
-	l := Level{Segments: segments}
+	l := Level{Segments: segments, Damage: c.levels[depth].Damage}
 	for _, s := range segments {
 		l.add(s.Totals)
 		l.Cursor = c.levels[depth].Cursor
@@ -266,7 +287,11 @@ func (c *compaction) consume(s Segment) ([]entry, error) {
 		delete(c.created, s.Object)
 		return created, nil
 	}
-	return c.tree.version.r.readSegment(s)
+	entries, err := c.tree.version.r.readSegment(s)
+	if err != nil {
+		return nil, &inputError{s.Object, err}
+	}
+	return entries, nil
 }
 
 // write splits entries into segments of about equal size.

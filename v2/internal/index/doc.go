@@ -18,5 +18,6 @@
 //     queue, by binary search on those counts.
 //
 // A damaged or missing segment is a [*CorruptError]. It is never skipped,
-// because that would resurrect deleted records.
+// because that would resurrect deleted records. It stops the compaction of its
+// level and the older ones, but no commit; see [Damage].
 package index

@@ -332,8 +332,7 @@ func FuzzParseLines(f *testing.F) {
 // entries keep arriving. The level would then grow without limit.
 func TestCompactionStepAdvances(t *testing.T) {
 	f := newFixture(TinyConfig)
-	c := f.newCompaction(f.cfg, f.name)
-	c.levels = make([]Level, 2)
+	c := f.newCompaction(f.cfg, f.name, make([]Level, 2))
 	for depth, stride := range []int{50, 1} {
 		var entries []entry
 		for i := 0; i < 1000; i += stride {

@@ -72,6 +72,7 @@ type Level struct {
 	Segments []Segment `json:"segments,omitempty"`
 	Manifest *Manifest `json:"manifest,omitzero"`
 	Cursor   string    `json:"cursor,omitzero"` // compaction continues after this key
+	Damage   *Damage   `json:"damage,omitzero"`
 }
 
 // Manifest is a reference to an object that holds a JSON array of Segments.

@@ -93,8 +93,12 @@ func badStores() []badStore {
 		{"no root", func(t *testing.T, at func(...string) string) { mustDo(t, os.Rename(at(".."), at("..", "..", "was"))) }, queue.ErrNoStore, "store"},
 	}
 	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile, disk.ObjectsDir} {
+		if name == disk.LockFile {
+			bad = append(bad, badStore{"no " + name, replaceFile(name, nothing), holdfast.ErrLockMissing, "lock file"})
+		} else {
+			bad = append(bad, badStore{"no " + name, replaceFile(name, nothing), queue.ErrCorrupt, name + ": missing"})
+		}
 		bad = append(bad,
-			badStore{"no " + name, replaceFile(name, nothing), queue.ErrCorrupt, name + ": missing"},
 			badStore{"symlink as " + name, replaceFile(name, symlinkTo), queue.ErrUnsafe, name},
 			badStore{"dangling symlink as " + name, replaceFile(name, danglingLink), queue.ErrUnsafe, name},
 			badStore{"FIFO as " + name, replaceFile(name, fifoInstead), queue.ErrUnsafe, name},

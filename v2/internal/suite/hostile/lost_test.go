@@ -37,7 +37,7 @@ func TestLostFiles(t *testing.T) {
 		{"state", disk.StateFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
 		{"format", disk.FormatFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
 		// An unreadable owner record counts as a dead owner.
-		{"lock", disk.LockFile, map[string]string{"gone": stops, "empty": stale, "half": stale, "zeros": stale}},
+		{"lock", disk.LockFile, map[string]string{"empty": stale, "half": stale, "zeros": stale}},
 		{"reserve", disk.ReserveFile, map[string]string{"gone": harmless, "empty": harmless, "half": harmless, "zeros": harmless}},
 		{"objects", disk.ObjectsDir, map[string]string{"gone": stops}},
 		{"object", disk.ObjectsDir + "/" + good.object, map[string]string{"gone": damages}},

@@ -3,6 +3,9 @@
 package admin
 
 import (
+	"context"
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
@@ -12,31 +15,49 @@ import (
 
 // RecoverCommand returns the recover command.
 func RecoverCommand(sess *session.Session) *cobra.Command {
-	return &cobra.Command{
+	var allStopped bool
+	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Unlock a store after a crash",
 		Long: `Make a store writable again after a process died during a commit or a commit's
 fsync failed. No accepted message is lost. It is safe to run at any time: it
-waits for a running writer, and does nothing if no recovery is needed.`,
+waits for a running writer, and does nothing if no recovery is needed.
+
+If the store's lock file was deleted, stop every program that uses the store and
+confirm that with --all-stopped. The lock file is then created again.`,
 		Example: `  holdfast recover
   # Recover automatically from now on.
   holdfast set on_dead_owner=recover`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
-			return sess.WithChange(ctx, func(s session.Store) error {
-				r, err := s.(session.FileStore).Recover(ctx)
-				if err != nil {
-					return err
-				}
-				if r.Owner != nil {
-					sess.RecordChange("recovered", "the store in "+sess.Dir)
-				}
-				printRecovery(sess, r)
-				return nil
-			})
+			err := recoverStore(ctx, sess)
+			if !allStopped || !errors.Is(err, holdfast.ErrLockMissing) {
+				return err
+			}
+			if err := holdfast.RecreateLock(ctx, sess.Dir, sess.Options()); err != nil {
+				return err
+			}
+			sess.Note("lock_recreated", "the lock file was missing and has been created again")
+			return recoverStore(ctx, sess)
 		},
 	}
+	cmd.Flags().BoolVar(&allStopped, "all-stopped", false, "confirm that no program uses the store, and create a missing lock file")
+	return cmd
+}
+
+func recoverStore(ctx context.Context, sess *session.Session) error {
+	return sess.WithChange(ctx, func(s session.Store) error {
+		r, err := s.(session.FileStore).Recover(ctx)
+		if err != nil {
+			return err
+		}
+		if r.Owner != nil {
+			sess.RecordChange("recovered", "the store in "+sess.Dir)
+		}
+		printRecovery(sess, r)
+		return nil
+	})
 }
 
 func printRecovery(sess *session.Session, r holdfast.Recovery) {

@@ -86,3 +86,17 @@ func TestInitRefuses(t *testing.T) {
 	noStore := &clitest.Runner{T: t, Dir: t.TempDir()}
 	noStore.Refused(clierr.ExitOperator, "no_store", "claim", "chat")
 }
+
+func TestRecoverCreatesADeletedLockOnlyWithConfirmation(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Must("enqueue", "chat", "1", "--id", "m")
+	if err := os.Remove(filepath.Join(s.Dir, ".fs-safe-queue-v2", ".state-transfer.lock")); err != nil {
+		t.Fatal(err)
+	}
+	s.Refused(clierr.ExitOperator, "lock_missing", "claim", "chat")
+	s.Refused(clierr.ExitOperator, "lock_missing", "recover")
+	if got := s.Run("recover", "--all-stopped"); !strings.Contains(got.Out, "recovered at revision") {
+		t.Errorf("recover --all-stopped: %+v", got)
+	}
+	s.Must("claim", "chat")
+}

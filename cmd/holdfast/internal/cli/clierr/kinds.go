@@ -97,7 +97,8 @@ var Kinds = []Kind{
 	{queue.ErrNoStore, "no_store", ExitOperator, "holdfast init {store}"}, // refined by Session.Report
 	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume {store}"},
 	{holdfast.ErrInterruptedRestore, "interrupted_restore", ExitOperator, "rm -r {dir}/.fs-safe-queue-v2.restoring"},
-	{holdfast.ErrBackup, "bad_backup", ExitRefused, ""}, // only another backup helps
+	{holdfast.ErrLockMissing, "lock_missing", ExitOperator, ""}, // see AdviceFor
+	{holdfast.ErrBackup, "bad_backup", ExitRefused, ""},         // only another backup helps
 	{queue.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
 	{queue.ErrVersion, "version", ExitOperator, "holdfast version"},
 	{queue.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
@@ -191,6 +192,8 @@ func AdviceFor(k Kind, err error) string {
 	switch k.Err {
 	case queue.ErrCorrupt:
 		return NoRepair
+	case holdfast.ErrLockMissing:
+		return "stop every program that uses the store, then run holdfast recover --all-stopped"
 	case queue.ErrUnavailable:
 		return "check the URL, and that the server and any required replicas are running"
 	}
