@@ -6,7 +6,7 @@ INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 .PHONY: help check test race fuzz evidence liveness liveness-memory liveness-file redis termux weight cross interop bench backlogs demo release man api
 
 help: ## print this help
-	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 check: ## everything that .ci/run does: formatting, vet, staticcheck, cross builds, demo, fuzz, race, tests
 	.ci/run
@@ -20,16 +20,30 @@ race: ## run every test under the race detector (needs a C compiler)
 fuzz: ## run each fuzz target for FUZZTIME (30s)
 	.ci/fuzz $(FUZZTIME)
 
-evidence: ## run the crash, fault and power-cut tests in full (needs root; see docs/internals/power-cuts.md)
+EVIDENCE = evidence-file evidence-v1 evidence-engines evidence-sqlite evidence-power evidence-f2fs
+.PHONY: $(EVIDENCE)
+
+evidence: ## run the six parts below, liveness and redis (needs root; see docs/internals/power-cuts.md)
+	$(MAKE) -j1 $(EVIDENCE) liveness redis
+
+evidence-file: ## explore every crash point and fault of the file engine
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2/...
+
+evidence-v1: ## the same for v1 and the doctor command
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
+
+evidence-engines: ## compare the memory and Redis engines with the model, at full length
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Conformance|Differential|ExtremeArguments|Linearizable|Drain)$$' ./engine/memory ./engine/redis ./engine/redis/internal/faults
+
+evidence-sqlite: ## test the SQLite engine in full, on every driver
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m ./engine/sqlite/...
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) -C engine/sqlite/drivers test -timeout 30m ./...
+
+evidence-power: ## cut the power to the filesystems that this kernel can mount
 	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
+
+evidence-f2fs: ## cut the power to f2fs, in a virtual machine
 	$(GO) test -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
-	$(MAKE) liveness
-	$(MAKE) redis
 
 liveness: ## run 10,000 seeds of the liveness simulation (see docs/internals/testing.md)
 	$(MAKE) -j2 liveness-memory liveness-file
