@@ -49,4 +49,12 @@ type Periodic struct {
 	// Skipped counts the ticks that were skipped because of the previous message.
 	// It is ignored in an argument.
 	Skipped uint64
+
+	// LastRun is when the schedule's latest message was enqueued, by a tick or by
+	// RunPeriodic, or zero if there has been none. LastOutcome names that message
+	// and says what became of it, without a result or progress. A message that has
+	// ended without failing is Unknown unless it is retained. Both are ignored in
+	// an argument.
+	LastRun     time.Time
+	LastOutcome Outcome
 }

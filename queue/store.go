@@ -145,6 +145,13 @@ type Store interface {
 	// program may call it at every start. Errors: *FieldError, ErrInvalid.
 	SetPeriodic(ctx context.Context, p Periodic) (next time.Time, err error)
 
+	// RunPeriodic enqueues the message of a schedule now, durably, and does not
+	// move the next tick. Its ID is the template's, or NAME-manual-MILLIS with the
+	// Unix time. Where a tick would be skipped because of the previous message, it
+	// adds nothing and returns that message with Kept set. Errors: ErrNotFound,
+	// ErrFull.
+	RunPeriodic(ctx context.Context, queue, name string) (Enqueued, error)
+
 	// DeletePeriodic stops further ticks, or returns ErrNotFound.
 	DeletePeriodic(ctx context.Context, queue, name string) error
 

@@ -172,6 +172,15 @@ func (s *Store) SetPeriodic(ctx context.Context, p queue.Periodic) (next time.Ti
 	return s.operations.SetPeriodic(ctx, p)
 }
 
+// RunPeriodic enqueues the message of a schedule now, durably, and does not
+// move the next tick. Its ID is the template's, or NAME-manual-MILLIS with the
+// Unix time. Where a tick would be skipped because of the previous message, it
+// adds nothing and returns that message with Kept set. Errors: ErrNotFound,
+// ErrFull.
+func (s *Store) RunPeriodic(ctx context.Context, queueName, name string) (queue.Enqueued, error) {
+	return s.operations.RunPeriodic(ctx, queueName, name)
+}
+
 // DeletePeriodic stops further ticks, or returns ErrNotFound.
 func (s *Store) DeletePeriodic(ctx context.Context, queueName, name string) error {
 	return s.operations.DeletePeriodic(ctx, queueName, name)

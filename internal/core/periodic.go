@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"reflect"
+	"strconv"
 
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -23,10 +24,11 @@ type Periodic struct {
 	Payload   string `json:"payload"`
 	Meta      *Meta  `json:"meta,omitzero"`
 
-	// The message of the last tick that had one, and the ticks that had none
+	// The latest message and when it was enqueued, and the ticks that had none
 	// because of an earlier message.
 	LastID         string `json:"last_id,omitzero"`
 	LastGeneration string `json:"last_gen,omitzero"`
+	LastAt         int64  `json:"last_at,omitzero"`
 	Skipped        uint64 `json:"skipped,omitzero"`
 }
 
@@ -79,6 +81,7 @@ func (tx *Tx) setPeriodic(queueName, name string, p Periodic) (next int64, err e
 	}
 	p.LastID = old.LastID
 	p.LastGeneration = old.LastGeneration
+	p.LastAt = old.LastAt
 	p.Skipped = old.Skipped
 	if !reflect.DeepEqual(old, p) {
 		q.putPeriodic(name, p)
@@ -95,12 +98,41 @@ func (tx *Tx) deletePeriodic(queueName, name string) error {
 	return nil
 }
 
-func (tx *Tx) listPeriodic(queueName string) (list []NamedPeriodic) {
-	if q := tx.queue(queueName); q.Removal != deleteQueue {
-		for _, name := range q.names(periodicTable, "", rules.MaxPeriodic) {
-			p, _ := q.periodic(name)
-			list = append(list, NamedPeriodic{queueName, name, p})
+func (tx *Tx) runPeriodic(queueName, name string) (queue.Enqueued, error) {
+	q := tx.writable(queueName)
+	old, exists := q.periodic(name)
+	if !exists {
+		return queue.Enqueued{}, notFound(queueName, name)
+	}
+	p, e := q.enqueuePeriodic(old, name+"-manual-"+strconv.FormatInt(tx.Now.Millis(), 10))
+	if p != old {
+		q.putPeriodic(name, p)
+	}
+	return e, nil
+}
+
+// listedPeriodic is a periodic record and the outcome of its latest message.
+type listedPeriodic struct {
+	Name   string
+	Record Periodic
+	Last   queue.Outcome
+}
+
+func (tx *Tx) listPeriodic(queueName string) (list []listedPeriodic) {
+	q := tx.queue(queueName)
+	if q.Removal == deleteQueue {
+		return nil
+	}
+	q.catchUp(0)
+	for _, name := range q.names(periodicTable, "", rules.MaxPeriodic) {
+		p, _ := q.periodic(name)
+		var last queue.Outcome
+		if p.LastID != "" {
+			last = tx.outcome(queue.Ref{Queue: queueName, ID: p.LastID, Generation: p.LastGeneration})
+			last.Result = nil
+			last.Progress = nil
 		}
+		list = append(list, listedPeriodic{name, p, last})
 	}
 	return list
 }
@@ -200,21 +232,32 @@ func (q *queueTx) tick(t Tick) {
 	case t.ID == "":
 	case q.importing():
 		p.Next = t.PlannedAt + tickRetry
-	case !p.KeepAll && q.lastTickWaits(p):
-		p.Skipped++
 	default:
-		m := p.message()
-		m.ID = cmp.Or(m.ID, t.ID)
-		m.IfExists = queue.Keep
-		e, err := q.tx.enqueue(q.name, m, Meta{})
-		abortIf(err)
+		var e queue.Enqueued
+		p, e = q.enqueuePeriodic(p, t.ID)
 		if e.Kept {
 			p.Skipped++
 		}
-		p.LastID = e.ID
-		p.LastGeneration = e.Generation
 	}
 	q.putPeriodic(t.Name, p)
+}
+
+// enqueuePeriodic enqueues the message of p, under id unless the template has its
+// own, or keeps an earlier message instead. It returns p with that message as its
+// latest.
+func (q *queueTx) enqueuePeriodic(p Periodic, id string) (Periodic, queue.Enqueued) {
+	if !p.KeepAll && q.lastTickWaits(p) {
+		return p, queue.Enqueued{Queue: q.name, ID: p.LastID, Generation: p.LastGeneration, Revision: q.tx.Revision(), Kept: true}
+	}
+	m := p.message()
+	m.ID = cmp.Or(m.ID, id)
+	m.IfExists = queue.Keep
+	e, err := q.tx.enqueue(q.name, m, Meta{})
+	abortIf(err)
+	p.LastID = e.ID
+	p.LastGeneration = e.Generation
+	p.LastAt = q.slot(e.ID).selected(e.Generation)[0].EnqueuedAt
+	return p, e
 }
 
 // lastTickWaits reports whether the message of the last tick is unclaimed,

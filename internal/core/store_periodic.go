@@ -79,6 +79,18 @@ func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, 
 	return optionalTime(next), err
 }
 
+// RunPeriodic implements queue.Store.
+func (s *Client) RunPeriodic(ctx context.Context, queueName, name string) (queue.Enqueued, error) {
+	if err := cmp.Or(rules.CheckQueue(queueName), rules.CheckID(name)); err != nil {
+		return queue.Enqueued{}, err
+	}
+	// The payload has not been read yet, so the operation declares the largest.
+	op := &Op{Kind: Enqueue, Payloads: []int{rules.MaxInlineBytes}, Call: call("runPeriodic", queueName, name)}
+	return run(ctx, s, op, func(tx *Tx) (queue.Enqueued, error) {
+		return tx.runPeriodic(queueName, name)
+	}, func(u *queue.UncertainError, e queue.Enqueued) { u.Enqueued = []queue.Enqueued{e} })
+}
+
 // DeletePeriodic implements queue.Store.
 func (s *Client) DeletePeriodic(ctx context.Context, queueName, name string) error {
 	if err := cmp.Or(rules.CheckQueue(queueName), rules.CheckID(name)); err != nil {
@@ -91,14 +103,15 @@ func (s *Client) DeletePeriodic(ctx context.Context, queueName, name string) err
 
 // ListPeriodic implements queue.Store.
 func (s *Client) ListPeriodic(ctx context.Context, name string) (out []queue.Periodic, _ error) {
-	list, err := read(ctx, s, rules.CheckQueue(name), call("listPeriodic", name), func(tx *Tx) ([]NamedPeriodic, error) {
+	list, err := read(ctx, s, rules.CheckQueue(name), call("listPeriodic", name), func(tx *Tx) ([]listedPeriodic, error) {
 		return tx.listPeriodic(name), nil
 	})
 	for _, p := range list {
 		r := p.Record
 		out = append(out, queue.Periodic{
-			Queue: p.Queue, Name: p.Name, Cron: r.Timing.Cron, Zone: r.Timing.Zone, Every: duration(r.Timing.Every),
+			Queue: name, Name: p.Name, Cron: r.Timing.Cron, Zone: r.Timing.Zone, Every: duration(r.Timing.Every),
 			SkipMissed: r.Skip, KeepAll: r.KeepAll, Message: r.message(), Next: time.UnixMilli(r.Next), Skipped: r.Skipped,
+			LastRun: optionalTime(r.LastAt), LastOutcome: p.Last,
 		})
 	}
 	return out, err

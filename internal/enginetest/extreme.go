@@ -107,7 +107,7 @@ func (p *program) extremeCall(m reflect.Method) extremeCall {
 	switch m.Name {
 	case "LookupFailed":
 		texts[0] = recent(p, p.failedNames)
-	case "DeletePeriodic":
+	case "RunPeriodic", "DeletePeriodic":
 		texts[1] = p.periodicName()
 	}
 	c := extremeCall{method: m.Name}

@@ -178,6 +178,8 @@ func (p *program) administer() {
 		p.call("FirePeriodic")
 	case kind == 18 && p.extended && p.flip():
 		p.call("AcceptClock")
+	case kind == 20 && p.extended && p.flip():
+		p.call("RunPeriodic", name, p.periodicName())
 	case kind == 20:
 		p.call("DeletePeriodic", name, p.periodicName())
 	case kind < 1 && !p.large:

@@ -109,6 +109,9 @@ type Periodic struct {
 	Message    Template   `json:"message" required:"true" doc:"the payload is limited to 16 KiB. If id is set, ticks are skipped while the previous message is live"`
 	Next       *time.Time `json:"next" doc:"the next tick; ignored in a request"`
 	Skipped    uint64     `json:"skipped" doc:"the ticks skipped because of the previous message; ignored in a request"`
+
+	LastRun     *time.Time `json:"last_run,omitempty" doc:"when the latest message was enqueued; ignored in a request"`
+	LastOutcome *Outcome   `json:"last_outcome,omitempty" doc:"of that message, without its result; unknown if it has ended and is not retained; ignored in a request"`
 }
 
 // Value converts p. The store validates the result.
@@ -123,5 +126,13 @@ func (p Periodic) Value() (queue.Periodic, error) {
 func PeriodicOf(p queue.Periodic) Periodic {
 	m := p.Message
 	template := Template{m.ID, m.Payload, m.Key, m.Priority, m.Retention.Milliseconds(), m.Kind, m.Headers}
-	return Periodic{p.Queue, p.Name, p.Cron, p.Zone, p.Every.Milliseconds(), p.SkipMissed, p.KeepAll, template, OrNull(p.Next), p.Skipped}
+	out := Periodic{
+		Queue: p.Queue, Name: p.Name, Cron: p.Cron, Zone: p.Zone, EveryMS: p.Every.Milliseconds(),
+		SkipMissed: p.SkipMissed, KeepAll: p.KeepAll, Message: template, Next: OrNull(p.Next), Skipped: p.Skipped,
+	}
+	if p.LastOutcome.Ref.ID != "" {
+		out.LastRun = OrNull(p.LastRun)
+		out.LastOutcome = new(OutcomeOf(p.LastOutcome))
+	}
+	return out
 }

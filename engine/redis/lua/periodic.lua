@@ -19,7 +19,9 @@ function calls.setPeriodic(queue, name, p)
   local old = q:periodic(name)
   if old == NONE and q.Counts.periodic >= MAX_PERIODIC then refuse('tooManyPeriodic', queue) end
   if equal(old.Timing, p.Timing) and not tx.tooFarAhead(old.PlannedAt) then p.Next, p.PlannedAt = old.Next, old.PlannedAt end
-  if old ~= NONE then p.LastID, p.LastGeneration, p.Skipped = old.LastID, old.LastGeneration, old.Skipped end
+  if old ~= NONE then
+    p.LastID, p.LastGeneration, p.LastAt, p.Skipped = old.LastID, old.LastGeneration, old.LastAt, old.Skipped
+  end
   if not equal(old, p) then q:putPeriodic(name, p) end
   return p.Next
 end
@@ -33,9 +35,16 @@ end
 function calls.listPeriodic(queue)
   local q, list = tx.queue(queue), {}
   if q.Removal == 'queue' then return list end
+  q:catchUp(0)
   for i, e in ipairs(q:index('periodic'):entries('', LAST, MAX_PERIODIC)) do
-    list[i] = {Queue = queue, Name = e.key, Record = q:periodic(e.key)}
-    if list[i].Record == NONE then mismatch(e) end
+    local p = q:periodic(e.key)
+    if p == NONE then mismatch(e) end
+    list[i] = {Name = e.key, Record = p}
+    if p.LastID ~= '' then
+      local last = tx.outcome({Queue = queue, ID = p.LastID, Generation = p.LastGeneration})
+      last.Result, last.Progress = nil, nil
+      list[i].Last = last
+    end
   end
   return list
 end
@@ -79,19 +88,36 @@ function Queue:lastTickWaits(p)
   return m and (m.Attempts == 0 or m.Returned == 'released' or m.Returned == 'unhandled')
 end
 
+-- enqueuePeriodic returns p with its latest message, and the result of the enqueue.
+function Queue:enqueuePeriodic(p, id)
+  if not p.KeepAll and self:lastTickWaits(p) then
+    return p, {Queue = self.name, ID = p.LastID, Generation = p.LastGeneration, Revision = tx.revision(), Kept = true}
+  end
+  local m = with(p.Meta or NONE, {ID = p.ID ~= '' and p.ID or id, Key = p.Key, Payload = p.Payload, IfExists = 'keep'})
+  m.Retention = m.Retention and m.Retention * 1000
+  local e = tx.enqueue(self.name, m)
+  local at = selected(self:slot(e.ID), e.Generation)[1].EnqueuedAt
+  return with(p, {LastID = e.ID, LastGeneration = e.Generation, LastAt = at}), e
+end
+
+function calls.runPeriodic(queue, name)
+  local q = tx.writable(queue)
+  local old = q:periodic(name)
+  if old == NONE then refuse('notFound', queue, name) end
+  local p, e = q:enqueuePeriodic(old, name .. '-manual-' .. decimal(tx.now))
+  if not equal(old, p) then q:putPeriodic(name, p) end
+  return e
+end
+
 function tx.tick(t)
   local q = tx.writable(t.Queue)
   local p = q:periodic(t.Name)
   if p.Next ~= t.Due or not equal(p.Timing, t.Timing) then return end
   p = with(p, {Next = t.Next, PlannedAt = t.PlannedAt})
-  if t.ID ~= '' and not p.KeepAll and q:lastTickWaits(p) then
-    p.Skipped = p.Skipped + 1
-  elseif t.ID ~= '' then
-    local m = with(p.Meta or NONE, {ID = p.ID ~= '' and p.ID or t.ID, Key = p.Key, Payload = p.Payload, IfExists = 'keep'})
-    m.Retention = m.Retention and m.Retention * 1000
-    local e = tx.enqueue(t.Queue, m)
+  if t.ID ~= '' then
+    local e
+    p, e = q:enqueuePeriodic(p, t.ID)
     if e.Kept then p.Skipped = p.Skipped + 1 end
-    p.LastID, p.LastGeneration = e.ID, e.Generation
   end
   q:putPeriodic(t.Name, p)
 end

@@ -76,6 +76,7 @@ func (s *fixture) calls() []call {
 		{"RunNow", func(ctx context.Context) error { return s.Store.RunNow(ctx, r.Ref()) }},
 		{"Configure", func(ctx context.Context) error { return s.Store.Configure(ctx, mail, queue.Settings{Concurrency: 1}) }},
 		{"SetPeriodic", func(ctx context.Context) error { return errOf(s.Store.SetPeriodic(ctx, every(time.Hour))) }},
+		{"RunPeriodic", func(ctx context.Context) error { return errOf(s.Store.RunPeriodic(ctx, mail, "job")) }},
 		{"DeletePeriodic", func(ctx context.Context) error { return s.Store.DeletePeriodic(ctx, mail, "job") }},
 		{"ListPeriodic", func(ctx context.Context) error { return errOf(s.Store.ListPeriodic(ctx, mail)) }},
 	}

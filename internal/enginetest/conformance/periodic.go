@@ -14,6 +14,8 @@ var periodicCases = []testCase{
 	{"downtime", periodicDowntime},
 	{"a tick is skipped while the last one waits", periodicSkips},
 	{"a fixed ID does not overlap", periodicFixedID},
+	{"a run by hand", periodicRunByHand},
+	{"the last run", periodicLastRun},
 	{"set, list and delete", periodicManage},
 	{"clock changes", periodicClockChanges},
 }
@@ -148,6 +150,62 @@ func periodicFixedID(s *fixture) {
 	s.ack(r)
 	s.fires(0, 0)
 	s.fires(time.Second, 1)
+}
+
+func (s *fixture) runPeriodic(wantKept bool) queue.Ref {
+	s.Helper()
+	e, err := s.Store.RunPeriodic(s.ctx, mail, "job")
+	s.must(err)
+	equal(s, "kept", e.Kept, wantKept)
+	return e.Ref()
+}
+
+func periodicRunByHand(s *fixture) {
+	s.refuses(queue.ErrNotFound, func() error { return errOf(s.Store.RunPeriodic(s.ctx, mail, "job")) })
+	next := s.setPeriodic(every(time.Hour))
+	s.Advance(minute)
+	var first queue.Ref
+	s.parkDue(mail).returns(func() { first = s.runPeriodic(false) })
+	s.Advance(minute)
+	equal(s, "the waiting message", s.runPeriodic(true), first)
+	s.take(mail, first.ID)
+	s.take(mail, s.runPeriodic(false).ID)
+
+	p := s.listPeriodic(1)[0]
+	s.sameTime("next tick", p.Next, next)
+	equal(s, "skipped", p.Skipped, 0)
+	s.fires(58*minute, 1)
+}
+
+func periodicLastRun(s *fixture) {
+	p := every(time.Hour)
+	p.Message.Retention = minute
+	s.setPeriodic(p)
+	var at time.Time
+	last := func(id string, state queue.State, cause string) {
+		s.Helper()
+		got := s.listPeriodic(1)[0]
+		s.sameTime("last run", got.LastRun, at)
+		o := got.LastOutcome
+		equal(s, "last outcome", fmt.Sprint(o.Ref.ID, o.State, o.Error, o.Result), fmt.Sprint(id, state, cause, []byte(nil)))
+	}
+	last("", "", "")
+
+	s.fires(time.Hour, 1)
+	at = s.Now()
+	id := at.UTC().Format("job-20060102T150405Z")
+	s.fires(time.Hour, 0) // a skipped tick is not a run
+	s.setPeriodic(p)
+	last(id, queue.Ready, "")
+	s.fail(s.take(mail, id).Receipt, "no")
+	last(id, queue.Failed, "no")
+
+	id = s.runPeriodic(false).ID
+	at = s.Now()
+	s.must(s.Store.AckWithResult(s.ctx, s.take(mail, id).Receipt, []byte("1")))
+	last(id, queue.Completed, "")
+	s.Advance(2 * minute)
+	last(id, queue.Unknown, "")
 }
 
 func periodicManage(s *fixture) {

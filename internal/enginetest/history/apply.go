@@ -84,6 +84,8 @@ func (m *Model) apply(st Step, got *Result) Result {
 		m.configure(st)
 	case SetPeriodic:
 		return m.setPeriodic(st)
+	case RunPeriodic:
+		return m.runPeriodic(st, got)
 	case DeletePeriodic:
 		return m.deletePeriodic(st)
 	case FirePeriodic:

@@ -53,7 +53,7 @@ var weights = []weight{
 	{Enqueue, 8, UniqueKeys}, {Claim, 4, UniqueKeys}, {Ack, 4, UniqueKeys}, {Fail, 2, UniqueKeys}, {Reprocess, 2, UniqueKeys},
 	{Cancel, 7, Cancellation},
 	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes},
-	{SetPeriodic, 4, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
+	{SetPeriodic, 4, Schedules}, {RunPeriodic, 2, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
 	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 3, Schedules},
 	{Configure, 3, Limits}, {Claim, 4, Limits}, {Extend, 5, Limits}, {Reap, 4, Limits}, {Enqueue, 4, Limits}, {Load, 5, Limits},
 }
@@ -158,7 +158,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		x.ref(&st, rng, k)
 	case Configure:
 		x.settings(&st, rng)
-	case SetPeriodic, DeletePeriodic:
+	case SetPeriodic, RunPeriodic, DeletePeriodic:
 		st.Schedule = x.schedule(rng)
 	}
 	return st, true

@@ -100,6 +100,12 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 		var next time.Time
 		next, err = s.SetPeriodic(ctx, periodicOf(st))
 		a.Until = millis(next)
+	case RunPeriodic:
+		var e queue.Enqueued
+		e, err = s.RunPeriodic(ctx, st.Queue, st.Schedule.Name)
+		if err == nil {
+			a.accept(e)
+		}
 	case DeletePeriodic:
 		err = s.DeletePeriodic(ctx, st.Queue, st.Schedule.Name)
 	case FirePeriodic:

@@ -105,7 +105,7 @@ func listPeriodic(ctx context.Context, s queue.Store, name string) (out []Period
 				return nil, fmt.Errorf("cron expression %q: %w", p.Cron, err)
 			}
 		}
-		out = append(out, Periodic{listed, millis(p.Next), p.Skipped})
+		out = append(out, Periodic{listed, millis(p.Next), p.Skipped, millis(p.LastRun), p.LastOutcome.Ref.ID, p.LastOutcome.State})
 	}
 	return out, err
 }

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -25,10 +26,22 @@ func (m *Model) findSchedule(st Step) (int, bool) {
 func (m *Model) schedulesOf(name string) (list []Periodic) {
 	for _, s := range m.schedules {
 		if s.queue == name {
+			s.LastState = m.lastState(s)
 			list = append(list, s.Periodic)
 		}
 	}
 	return list
+}
+
+// lastState returns the state of the latest message of s, or "" if it has none.
+func (m *Model) lastState(s schedule) queue.State {
+	if s.LastID == "" {
+		return ""
+	}
+	if x := m.at(s.previous); x != nil && m.known(x) {
+		return m.fate(x, Fate{}).State
+	}
+	return queue.Unknown
 }
 
 // tickAfter returns the next tick after the time of a tick or of SetPeriodic.
@@ -53,6 +66,20 @@ func (m *Model) setPeriodic(st Step) Result {
 	}
 	s.Schedule = st.Schedule
 	return Result{Until: s.Next}
+}
+
+func (m *Model) runPeriodic(st Step, got *Result) (want Result) {
+	i, found := m.findSchedule(st)
+	if !found {
+		return refused(queue.ErrNotFound)
+	}
+	s := &m.schedules[i]
+	x, kept := m.enqueuePeriodic(s, fmt.Sprintf("%s-manual-%d", s.Name, m.Now))
+	if !kept {
+		m.reach("periodic: a run by hand adds a message")
+	}
+	m.accept(&want, x, kept, got)
+	return want
 }
 
 func (m *Model) deletePeriodic(st Step) Result {
@@ -101,24 +128,31 @@ func (m *Model) fire(s *schedule) {
 		m.reach("periodic: missed ticks are dropped")
 		return
 	}
-	previous := m.at(s.previous)
-	unclaimed := previous != nil && slices.Contains([]phase{pending, released, unhandled}, previous.phase)
-	switch {
-	case unclaimed && !s.KeepAll:
-		m.reach("periodic: a tick is skipped while the previous one waits")
+	_, kept := m.enqueuePeriodic(s, s.Name+time.UnixMilli(ticks[0]).UTC().Format("-20060102T150405Z"))
+	if kept {
 		s.Skipped++
-		return
-	case unclaimed:
-		m.reach("periodic: KeepAll adds to an unclaimed tick")
-	case len(ticks) > 1:
+	} else if len(ticks) > 1 {
 		m.reach("periodic: several ticks enqueue one message")
 	}
-	id := cmp.Or(s.ID, s.Name+time.UnixMilli(ticks[0]).UTC().Format("-20060102T150405Z"))
-	x := &message{place: place{queue: s.queue}, id: id, key: s.Key, priority: s.Priority, content: Content{Source: s.Name}}
-	x, kept, _ := m.add(x, queue.Keep) // only a unique key or a flow can be refused
+}
+
+// enqueuePeriodic adds the message of s, or returns the one that it is skipped for.
+func (m *Model) enqueuePeriodic(s *schedule, id string) (_ *message, kept bool) {
+	previous := m.at(s.previous)
+	if previous != nil && slices.Contains([]phase{pending, released, unhandled}, previous.phase) {
+		if !s.KeepAll {
+			m.reach("periodic: a tick is skipped while the previous one waits")
+			return previous, true
+		}
+		m.reach("periodic: KeepAll adds to an unclaimed tick")
+	}
+	x := &message{place: place{queue: s.queue}, id: cmp.Or(s.ID, id), key: s.Key, priority: s.Priority, content: Content{Source: s.Name}}
+	x, kept, _ = m.add(x, queue.Keep) // only a unique key or a flow can be refused
 	if kept {
 		m.reach("periodic: a tick is skipped while its fixed ID is live")
-		s.Skipped++
 	}
 	s.previous = x.place
+	s.LastID = x.id
+	s.LastRun = x.enqueuedAt
+	return x, kept
 }

@@ -124,6 +124,10 @@ type Periodic struct {
 	Schedule
 	Next    int64  `json:"next"`
 	Skipped uint64 `json:"skipped,omitempty"`
+
+	LastRun   int64       `json:"last_run,omitempty"`
+	LastID    string      `json:"last_id,omitempty"`
+	LastState queue.State `json:"last_state,omitempty"`
 }
 
 // text formats a step or result as one line of JSON.

@@ -32,6 +32,7 @@ const (
 	RunNow         = "run now"
 	Configure      = "configure"
 	SetPeriodic    = "set periodic"
+	RunPeriodic    = "run periodic"
 	DeletePeriodic = "delete periodic"
 	FirePeriodic   = "fire periodic" // its result is not compared
 
@@ -71,7 +72,7 @@ type Step struct {
 	Children []Step `json:"children,omitempty"`
 	Optional bool   `json:"optional,omitempty"`
 
-	Schedule Schedule        `json:"schedule,omitzero"` // set periodic, delete periodic
+	Schedule Schedule        `json:"schedule,omitzero"` // set, run and delete periodic
 	Settings queue.Settings  `json:"settings,omitzero"` // configure
 	Only     []queue.Setting `json:"only,omitempty"`    // configure
 

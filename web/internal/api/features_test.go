@@ -188,6 +188,16 @@ func TestReleaseOfAnUnhandledKind(t *testing.T) {
 	s.expect("message?queue=q&id=a", "", `"blocker":{"reason":"unhandled_kind"`, `"returned":"unhandled"`)
 }
 
+func TestRunPeriodic(t *testing.T) {
+	withFakeClock(t, func(t *testing.T, s *fixture) {
+		s.expect("set-periodic", `{"queue":"q","name":"p","every_ms":7000,"message":{"id":"a","payload":1}}`)
+		s.expect("run-periodic", `{"queue":"q","name":"p"}`, `"id":"a"`)
+		s.expect("run-periodic", `{"queue":"q","name":"p"}`, `"id":"a"`, `"kept":true`)
+		listed := s.expect("periodic", "", `"next":"2000-01-01T00:00:07Z"`, `"last_run":"2000-01-01T00:00:00Z"`, `"state":"ready"`)
+		s.expect("set-periodic", strings.TrimSuffix(strings.TrimPrefix(listed, `{"periodic":[`), "]}\n"))
+	})
+}
+
 func TestSkippedTicks(t *testing.T) {
 	withFakeClock(t, func(t *testing.T, s *fixture) {
 		s.expect("set-periodic", `{"queue":"q","name":"p","every_ms":1000,"message":{"payload":1}}`)

@@ -84,12 +84,21 @@ func setPeriodic(ctx context.Context, s *Server, in forms.Periodic) (forms.Perio
 	return forms.PeriodicOf(p), err
 }
 
-type deletePeriodicIn struct {
+type periodicNameIn struct {
 	queueIn
 	Name string `json:"name" required:"true"`
 }
 
-func deletePeriodic(ctx context.Context, s *Server, in deletePeriodicIn) (nothing, error) {
+func runPeriodic(ctx context.Context, s *Server, in periodicNameIn) (forms.Enqueued, error) {
+	done, err := s.Store.RunPeriodic(ctx, in.Queue, in.Name)
+	u, err := s.resolve(ctx, err)
+	if u != nil && len(u.Enqueued) > 0 {
+		done = u.Enqueued[0]
+	}
+	return forms.Enqueued(done), err
+}
+
+func deletePeriodic(ctx context.Context, s *Server, in periodicNameIn) (nothing, error) {
 	_, err := s.resolve(ctx, s.Store.DeletePeriodic(ctx, in.Queue, in.Name))
 	return nothing{}, err
 }

@@ -49,8 +49,9 @@ var routes = []route{
 	post("/v1/configure", smallBody, "Change some of a queue's settings and return all of them.", configure),
 	post("/v1/delete-queue", smallBody, "Delete a queue and all its messages, including processing and failed ones.", deleteQueue),
 
-	get("/v1/periodic", "List periodic messages.", periodic),
+	get("/v1/periodic", "List periodic messages, with their last and next runs.", periodic),
 	post("/v1/set-periodic", smallBody, "Add or replace a periodic message.", setPeriodic),
+	post("/v1/run-periodic", smallBody, "Enqueue a periodic message now, without moving its next tick. If a tick would be skipped, the previous message is kept.", runPeriodic),
 	post("/v1/delete-periodic", smallBody, "Delete a periodic message.", deletePeriodic),
 }
 

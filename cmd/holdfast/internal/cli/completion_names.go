@@ -48,6 +48,7 @@ var operandSpecs = map[string]operandSpec{
 	"show": {sources: []nameSource{queueNames, liveIDs}}, "load": {sources: []nameSource{queueNames, liveIDs}},
 	"outcome": {sources: []nameSource{queueNames, liveIDs}}, "children": {sources: []nameSource{queueNames, liveIDs}},
 	"cancel": {[]nameSource{queueNames, liveIDs}, true}, "run-now": {[]nameSource{queueNames, liveIDs}, true},
+	"periodic run": {sources: []nameSource{queueNames}},
 	"periodic set": {sources: []nameSource{queueNames}}, "periodic delete": {sources: []nameSource{queueNames}}, "periodic list": {[]nameSource{queueNames}, true},
 	"pause": {[]nameSource{queueNames}, true}, "resume": {[]nameSource{queueNames}, true}, "wait": {[]nameSource{queueNames}, true},
 	"status": {[]nameSource{queueNames}, true}, "health": {[]nameSource{queueNames}, true}, "reap": {[]nameSource{queueNames}, true},

@@ -62,6 +62,7 @@ func fillFeatures(s store) (past queue.Ref) {
 	high := queue.Message{ID: "high", Priority: rules.MaxPriority, Kind: "mail", Headers: map[string]string{"to": "a\nb"}, Payload: one}
 	add("limited", high)
 	must(s.SetPeriodic(ctx, queue.Periodic{Queue: "clock", Name: "leap", Cron: "30 2 29 2 *", Zone: "Europe/Oslo", SkipMissed: true, Message: high}))
+	must(s.RunPeriodic(ctx, "clock", "leap"))
 
 	flow("cancelled", "orphan") // Update leaves the cascade to a sweep
 	must(s.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "parents", ID: "cancelled"}}))

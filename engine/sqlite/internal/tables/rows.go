@@ -235,7 +235,7 @@ func (r *periodicRow) columns(list []column) []column {
 		{"queue", &r.queue}, {"name", &r.name}, {"next_tick", &r.Next}, {"cron", &t.Cron}, {"zone", &t.Zone},
 		{"every_ms", &t.Every}, {"skip_missed", &r.Skip}, {"id", &r.ID}, {"key", &r.Key}, {"meta", &r.meta},
 		{"payload", &r.Payload}, {"planned_at", &r.PlannedAt}, {"keep_all", &r.KeepAll}, {"last_id", &r.LastID},
-		{"last_generation", &r.LastGeneration}, {"skipped", &r.Skipped},
+		{"last_generation", &r.LastGeneration}, {"last_at", &r.LastAt}, {"skipped", &r.Skipped},
 	}...)
 }
 

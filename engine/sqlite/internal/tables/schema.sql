@@ -171,6 +171,7 @@ CREATE TABLE holdfast_periodic (
   skipped         INTEGER NOT NULL DEFAULT 0, -- ticks, because of an earlier message
   last_id         TEXT NOT NULL DEFAULT '',   -- of the latest message
   last_generation TEXT NOT NULL DEFAULT '',
+  last_at         INTEGER NOT NULL DEFAULT 0, -- when it was enqueued
   id              TEXT NOT NULL DEFAULT '',
   key             TEXT NOT NULL DEFAULT '',
   meta            TEXT NOT NULL DEFAULT '',

@@ -72,6 +72,9 @@ var noteScenarios = []Scenario{
 			return storetest.Second(s.SetPeriodic(ctx, storetest.EveryMinute("mail")))
 		},
 		func(ctx context.Context, s *holdfast.Store, _ Receipts) error {
+			return storetest.Second(s.RunPeriodic(ctx, "mail", "tick"))
+		},
+		func(ctx context.Context, s *holdfast.Store, _ Receipts) error {
 			return s.DeletePeriodic(ctx, "mail", "tick")
 		},
 	}},

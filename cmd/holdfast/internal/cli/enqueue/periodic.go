@@ -30,10 +30,10 @@ worker enqueues them when they are due.`,
 		Example: `  holdfast periodic set feeds poll '{}' --every 5m
   holdfast periodic list`,
 		RunE: func(*cobra.Command, []string) error {
-			return clierr.Usagef("choose a subcommand: set, list or delete")
+			return clierr.Usagef("choose a subcommand: set, list, run or delete")
 		},
 	}
-	cmd.AddCommand(periodicSet(sess), periodicList(sess), periodicDelete(sess))
+	cmd.AddCommand(periodicSet(sess), periodicList(sess), periodicRun(sess), periodicDelete(sess))
 	return cmd
 }
 
@@ -92,9 +92,10 @@ func periodicList(sess *session.Session) *cobra.Command {
 		Use:     "list [QUEUE...]",
 		Aliases: []string{"ls"},
 		Short:   "List periodic messages",
-		Long: `List the periodic messages of the given queues, or of all queues, with the time
-of their next run. SKIPPED counts the runs that were skipped because of the
-previous message.`,
+		Long: `List the periodic messages of the given queues, or of all queues, with the times
+of their next and last runs. LAST also shows the state of that run's message,
+unless it has ended and is not retained. SKIPPED counts the runs that were
+skipped because of the previous message.`,
 		Example: `  holdfast periodic list reports`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {
@@ -132,7 +133,7 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 			continue
 		}
 		if i == 0 {
-			fmt.Fprintln(t, "QUEUE\tNAME\tSCHEDULE\tNEXT\tSKIPPED\tPAYLOAD")
+			fmt.Fprintln(t, "QUEUE\tNAME\tSCHEDULE\tNEXT\tLAST\tSKIPPED\tPAYLOAD")
 		}
 		schedule := display.Printable(p.Cron + " in " + p.Zone)
 		if p.Cron == "" {
@@ -145,8 +146,49 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 			schedule += ", keep all"
 		}
 		payload := display.Printable(string(display.AppendCompact(nil, p.Message.Payload)))
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\n", p.Queue, p.Name, schedule, display.Time(p.Next), p.Skipped, display.TruncateRunes(payload, 40))
+		last := display.Time(p.LastRun)
+		if state := p.LastOutcome.State; state != "" && state != queue.Unknown {
+			last += " " + string(state)
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", p.Queue, p.Name, schedule, display.Time(p.Next), last, p.Skipped, display.TruncateRunes(payload, 40))
 	}
+}
+
+func periodicRun(sess *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "run QUEUE NAME",
+		Short: "Enqueue a periodic message now",
+		Long: `Enqueue the message of a schedule now. The time of its next run does not change.
+If a run would be skipped because of the previous message, that message is kept
+and nothing is added.`,
+		Example: `  holdfast periodic run reports nightly`,
+		Args:    cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q, name := args[0], args[1]
+			return sess.WithChange(cmd.Context(), func(s session.Store) error {
+				e, err := s.RunPeriodic(cmd.Context(), q, name)
+				u, err := uncertain.Resolve(cmd.Context(), s, err)
+				if err != nil {
+					return explainNoPeriodic(sess, err, q, name)
+				}
+				if u != nil {
+					e = u.Enqueued[0]
+				}
+				printEnqueued(sess, e, 0)
+				return nil
+			})
+		},
+	}
+}
+
+// explainNoPeriodic says what ErrNotFound means for a schedule. It returns other
+// errors unchanged.
+func explainNoPeriodic(sess *session.Session, err error, q, name string) error {
+	if !errors.Is(err, queue.ErrNotFound) {
+		return err
+	}
+	return clierr.With(clierr.Wrapf(err, "%s has no periodic message named %s", q, name),
+		clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic list %s {store}", q)})
 }
 
 func periodicDelete(sess *session.Session) *cobra.Command {
@@ -163,11 +205,7 @@ func periodicDelete(sess *session.Session) *cobra.Command {
 				for _, name := range args[1:] {
 					ops = append(ops, session.Operand{Key: name, Do: func(ctx context.Context) (func(), error) {
 						_, err := uncertain.Resolve(ctx, s, s.DeletePeriodic(ctx, q, name))
-						if errors.Is(err, queue.ErrNotFound) {
-							err = clierr.With(clierr.Wrapf(err, "%s has no periodic message named %s", q, name),
-								clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic list %s {store}", q)})
-						}
-						return func() { printDeleted(sess, q, name) }, err
+						return func() { printDeleted(sess, q, name) }, explainNoPeriodic(sess, err, q, name)
 					}})
 				}
 				return sess.EachOperand(cmd.Context(), "deleted", ops)

@@ -57,6 +57,10 @@ func (f *uncertainStore) Configure(context.Context, string, queue.Settings, ...q
 	return f.err(queue.UncertainError{})
 }
 
+func (f *uncertainStore) RunPeriodic(context.Context, string, string) (queue.Enqueued, error) {
+	return queue.Enqueued{}, f.err(queue.UncertainError{Enqueued: []queue.Enqueued{{Queue: "chat", ID: "m"}}})
+}
+
 func (f *uncertainStore) DeletePeriodic(context.Context, string, string) error {
 	return f.err(queue.UncertainError{})
 }
@@ -114,7 +118,8 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 		{"set --queue chat failed_namespace=x rate=1/s", "failed_namespace=x\nretention=0s\nconcurrency=0\nrate=1/1s\n"},
 		{"cancel chat m", "chat m: cancelling\n"},
 		{"run-now chat m", "chat m: due\n"},
-		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT  SKIPPED  PAYLOAD\nchat   p     every 1s  -     0        1\n"},
+		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT  LAST  SKIPPED  PAYLOAD\nchat   p     every 1s  -     -     0        1\n"},
+		{"periodic run chat p", "enqueued chat m\n"},
 		{"periodic delete chat p", "deleted chat p\n"},
 		{`enqueue chat --flow {"payload":1}`, "enqueued chat m\n"},
 		{"cursor chat --set 7", "set the cursor of chat to 7\n"},
