@@ -24,6 +24,7 @@ type Entry struct {
 	Attempts              uint64
 	Uncounted             uint64
 	Expiries              uint64
+	UncountedExpiries     uint64 // as in Delivery
 	LastError             string
 	PayloadBytes          int64
 	Location              string // where the engine keeps the payload, for debugging; may be empty
@@ -60,6 +61,9 @@ type Entry struct {
 
 	// Payload is set by Peek, Show, ShowFailed and LookupFailed.
 	Payload []byte
+
+	// Checkpoint is set with Payload, if the message has one.
+	Checkpoint []byte
 }
 
 // A Failure identifies one occasion on which a message failed.

@@ -125,8 +125,8 @@ type ClaimOptions struct {
 	// Max limits the number of messages, up to 10,000. Zero: 1.
 	Max int
 
-	// MaxBytes limits the total size of the payloads. The first message is
-	// claimed even if it is larger. Zero: no limit.
+	// MaxBytes limits the total size of the payloads and checkpoints. The first
+	// message is claimed even if it is larger. Zero: no limit.
 	MaxBytes int64
 
 	// Lease is the time until the claim may be reaped: 1 ms to 100 years, or
@@ -176,6 +176,12 @@ type Delivery struct {
 	Failures uint64
 	Expiries uint64 // claims of this generation that ended by reaping
 
+	// Checkpoint is the JSON value that an earlier attempt last passed to
+	// Store.SaveCheckpoint, or nil. UncountedExpiries is how many of the Expiries
+	// happened before it last changed.
+	Checkpoint        []byte
+	UncountedExpiries uint64
+
 	//lint:ignore U1000 package attach reaches it through a promoted method
 	attachment // what a handler attaches, and its link to the worker
 }
@@ -218,6 +224,8 @@ type Returned struct {
 	// Set by Reap.
 	Cause    string // "deadline", "worker_died", or "operator" for a reap by receipt
 	Expiries uint64 // including this one
+
+	UncountedExpiries uint64 // as in Delivery
 }
 
 // FailOptions configures Fail.
@@ -228,9 +236,12 @@ type FailOptions struct {
 
 // ReapOptions configures Reap.
 type ReapOptions struct {
-	Queues      []string // none: every queue
-	Limit       int      // leases to end, at most 10,000. Zero: 100
-	MaxExpiries uint64   // fail a message at this many expiries, including this one. Zero: 10
+	Queues []string // none: every queue
+	Limit  int      // leases to end, at most 10,000. Zero: 100
+
+	// MaxExpiries fails a message at this many expiries since its checkpoint last
+	// changed, including this one, and at 100 times as many in total. Zero: 10.
+	MaxExpiries uint64
 
 	// Receipt selects one lease to end whatever its deadline. It cannot be
 	// combined with Queues. Nil: end expired leases and those of dead holders.
@@ -248,6 +259,10 @@ type ReprocessOptions struct {
 	// WithoutChildren runs a parent although a required child was cancelled or
 	// purged. False: such a parent returns ErrChildLost.
 	WithoutChildren bool
+
+	// FromStart deletes the checkpoint, so that every step runs again. False: the
+	// message resumes.
+	FromStart bool
 }
 
 // ClearOptions configures Clear.

@@ -89,6 +89,17 @@ type Store interface {
 	// valid. Errors: ErrInvalidPayload, ErrTooLarge.
 	ReplacePayload(ctx context.Context, r Receipt, payload []byte) error
 
+	// SaveCheckpoint stores a JSON value of at most 64 KiB with a claimed message,
+	// in place of the previous one. Every later attempt of this generation gets it
+	// as Delivery.Checkpoint, also after Reprocess. The receipt, the lease, the
+	// attempt number and the failure count stay as they are. worker.Step is built
+	// on it.
+	//
+	// If the bytes differ from the stored ones, earlier expiries stop counting
+	// towards MaxExpiries; see [ReapOptions]. Saving the same bytes changes
+	// nothing, so the call may be repeated. Errors: *FieldError, ErrFull.
+	SaveCheckpoint(ctx context.Context, r Receipt, checkpoint []byte) error
+
 	// Update applies the changes in order, across queues, and returns a result
 	// for each. If one is refused, it applies none and returns an *UpdateError.
 	// A claim that finds nothing is not an error.
@@ -224,7 +235,8 @@ type Store interface {
 
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps
-	// the last error, and the due time of a message that was never claimed.
+	// the last error, the checkpoint, and the due time of a message that was never
+	// claimed.
 	// Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
 	// ErrDuplicate if another message holds its unique key.
 	//

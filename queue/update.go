@@ -74,6 +74,11 @@ type (
 		Receipt Receipt
 		Payload []byte
 	}
+	// CheckpointChange is Store.SaveCheckpoint.
+	CheckpointChange struct {
+		Receipt    Receipt
+		Checkpoint []byte
+	}
 	// ReapChange is Store.Reap with ReapOptions.Receipt.
 	ReapChange struct {
 		Receipt     Receipt
@@ -115,6 +120,7 @@ func (c RetryChange) change() Change          { return c }
 func (c ExtendChange) change() Change         { return c }
 func (c FailChange) change() Change           { return c }
 func (c ReplacePayloadChange) change() Change { return c }
+func (c CheckpointChange) change() Change     { return c }
 func (c ReapChange) change() Change           { return c }
 func (c ReprocessChange) change() Change      { return c }
 func (c PurgeChange) change() Change          { return c }

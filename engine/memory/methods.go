@@ -94,6 +94,19 @@ func (s *Store) ReplacePayload(ctx context.Context, r queue.Receipt, payload []b
 	return s.operations.ReplacePayload(ctx, r, payload)
 }
 
+// SaveCheckpoint stores a JSON value of at most 64 KiB with a claimed message,
+// in place of the previous one. Every later attempt of this generation gets it
+// as Delivery.Checkpoint, also after Reprocess. The receipt, the lease, the
+// attempt number and the failure count stay as they are. worker.Step is built
+// on it.
+//
+// If the bytes differ from the stored ones, earlier expiries stop counting
+// towards MaxExpiries; see [queue.ReapOptions]. Saving the same bytes changes
+// nothing, so the call may be repeated. Errors: *FieldError, ErrFull.
+func (s *Store) SaveCheckpoint(ctx context.Context, r queue.Receipt, checkpoint []byte) error {
+	return s.operations.SaveCheckpoint(ctx, r, checkpoint)
+}
+
 // Update applies the changes in order, across queues, and returns a result
 // for each. If one is refused, it applies none and returns an *UpdateError.
 // A claim that finds nothing is not an error.
@@ -281,7 +294,8 @@ func (s *Store) Configure(ctx context.Context, queueName string, settings queue.
 
 // Reprocess returns a failed message to its old position, ahead of any newer
 // generation of its ID. It resets the failure and expiry counts and keeps
-// the last error, and the due time of a message that was never claimed.
+// the last error, the checkpoint, and the due time of a message that was never
+// claimed.
 // Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
 // ErrDuplicate if another message holds its unique key.
 //

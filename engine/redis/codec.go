@@ -186,9 +186,11 @@ func (d *decoder) decode(v reflect.Value) {
 		}
 	case *[]queue.Delivery:
 		// A reply that is sent again lacks the payloads of messages that someone
-		// else has finished in the meantime.
+		// else has finished in the meantime, and checkpoints that were replaced.
 		d.decodeKind(v)
-		*p = slices.DeleteFunc(*p, func(m queue.Delivery) bool { return len(m.Payload) == 0 })
+		*p = slices.DeleteFunc(*p, func(m queue.Delivery) bool {
+			return len(m.Payload) == 0 || m.Checkpoint != nil && len(m.Checkpoint) == 0
+		})
 	default:
 		d.decodeKind(v)
 	}

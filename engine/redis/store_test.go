@@ -154,6 +154,20 @@ func TestClaimFailsDamagedMessage(t *testing.T) {
 	}
 }
 
+func TestDamagedCheckpointFailsItsMessage(t *testing.T) {
+	f := newFixture(t, startServer(t))
+	r := f.lease("a")
+	f.update(queue.CheckpointChange{Receipt: r, Checkpoint: []byte(`"saved"`)}, queue.ReleaseChange{Receipt: r})
+	f.do("EVAL", `for _, name in ipairs(redis.call('HKEYS', KEYS[1])) do
+		if redis.call('HGET', KEYS[1], name) == '"saved"' then redis.call('HSET', KEYS[1], name, '1') end
+	end return 1`, "1", f.payloads)
+	restart := queue.ReprocessChange{FailedName: "a", Options: queue.ReprocessOptions{FromStart: true}}
+	got := f.update(queue.ClaimChange{Queue: "q"}, restart, queue.ClaimChange{Queue: "q"})
+	if len(got[0].Claimed.Damaged) != 1 || len(got[2].Claimed.Deliveries) != 1 {
+		t.Fatalf("got %+v, want a damaged and then delivered", got)
+	}
+}
+
 func TestFailedUpdateWritesNothing(t *testing.T) {
 	f, ctx := newFixture(t, startServer(t)), t.Context()
 	f.update(queue.FailChange{Receipt: f.lease("x")}, queue.FailChange{Receipt: f.lease("y")})

@@ -65,7 +65,7 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 				continue
 			}
 		}
-		if size > 0 && o.MaxBytes > 0 && size+m.Payload.Size > o.MaxBytes {
+		if size > 0 && o.MaxBytes > 0 && size+m.contentBytes() > o.MaxBytes {
 			break
 		}
 		if !q.deliver(id, s, queue.LoadOptions{Lease: o.Lease, Label: o.Label, WithoutHolder: o.WithoutHolder}, &out) {
@@ -81,7 +81,7 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 			q.Turn = m.Key
 		}
 		candidates = candidates[1:]
-		size += m.Payload.Size
+		size += m.contentBytes()
 	}
 	switch {
 	case len(out.Deliveries)+len(out.Damaged) > 0:
@@ -149,14 +149,14 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 	return out, nil
 }
 
-// deliver leases the front message of s and adds it to out. If the payload is
-// damaged, it fails the message instead and returns false.
+// deliver leases the front message of s and adds it to out. If its payload or
+// checkpoint is damaged, it fails the message instead and returns false.
 func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Claimed) bool {
 	tx := q.tx
 	m := *s.front()
-	payload, damage := tx.payloadOf(q.name, id, m.Payload)
+	payload, checkpoint, part, damage := tx.contents(q.name, id, &m)
 	if damage != "" {
-		m.LastError = rules.CutError("damaged payload: " + damage)
+		m.LastError = rules.CutError("damaged " + part + ": " + damage)
 		q.Counters.Damaged++
 		tx.damaged++
 		out.Damaged = append(out.Damaged, &queue.DamagedError{Queue: q.name, ID: id, FailedName: q.giveUp(id, s, m), Reason: damage})
@@ -183,6 +183,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 		Fence: m.Lease.Fence, Deadline: optionalTime(m.Lease.Deadline),
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), LastError: m.LastError,
 		Failures: failures, Expiries: m.Expiries,
+		Checkpoint: checkpoint, UncountedExpiries: m.meta().UncountedExpiries,
 		Kind: m.meta().Kind, Headers: maps.Clone(m.meta().Headers), Children: m.meta().Children,
 	})
 	return true

@@ -130,6 +130,14 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 	m.Returned = reprocessed
 	m.Uncounted = m.Attempts
 	m.Expiries = 0
+	if m.meta().Checkpoint != nil {
+		m = *m.edited(func(x *Meta) {
+			x.UncountedExpiries = 0
+			if o.FromStart {
+				x.Checkpoint = nil
+			}
+		})
+	}
 	tx.trackUnhandled(&m)
 	q.removeFailed(o.Namespace, name, f, &q.Counters.Reprocessed)
 	q.replaceFailure(f, OutcomeNote{})

@@ -34,6 +34,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 	e.Children = x.Children
 	e.LiveChildren = x.LiveChildren
 	e.LostChild = x.LostChild
+	e.UncountedExpiries = x.UncountedExpiries
 	e.Progress = m.progress()
 	e.Cancelling = x.Cancelled
 	if m.leased() {
@@ -54,12 +55,12 @@ func (tx *Tx) failedEntry(namespace, name string, f Failed) queue.Entry {
 	return e
 }
 
-// withPayload adds m's payload to e, or reports damage in LastError.
+// withPayload adds m's payload and checkpoint to e, or reports damage in LastError.
 func (tx *Tx) withPayload(e queue.Entry, m *Message) queue.Entry {
-	var damage string
-	e.Payload, damage = tx.payloadOf(e.Queue, e.ID, m.Payload)
+	var part, damage string
+	e.Payload, e.Checkpoint, part, damage = tx.contents(e.Queue, e.ID, m)
 	if damage != "" {
-		e.LastError = "damaged payload: " + damage
+		e.LastError = "damaged " + part + ": " + damage
 	}
 	return e
 }

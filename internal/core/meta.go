@@ -24,6 +24,9 @@ type Meta struct {
 	// UnhandledSince is the first of the latest releases for lack of a handler.
 	UnhandledSince int64 `json:"unhandled_since,omitzero"`
 
+	Checkpoint        *Payload `json:"checkpoint,omitzero"`
+	UncountedExpiries uint64   `json:"uncounted_expiries,omitzero"` // before the checkpoint last changed
+
 	// Of a child in a flow.
 	Parent   queue.Ref `json:"parent,omitzero"`
 	Position int       `json:"position,omitzero"`
@@ -78,6 +81,8 @@ func (x *Meta) valid() bool {
 	case x.Priority < 0 || x.Priority > rules.MaxPriority:
 		return false
 	case x.Retention < 0 || x.UniqueFor < 0:
+		return false
+	case x.Checkpoint != nil && !x.Checkpoint.valid():
 		return false
 	case x.Position < 0 || x.LiveChildren < 0 || x.FailedChildren < 0:
 		return false

@@ -95,15 +95,19 @@ func (q *queueTx) expire(id string, s Slot, cause string, maxExpiries uint64) qu
 	m.Expiries++
 	q.Counters.Reaped++
 	out := queue.Returned{Queue: q.name, ID: id, Attempt: m.Attempts, Cause: cause, Expiries: m.Expiries}
+	out.UncountedExpiries = m.meta().UncountedExpiries
 	out.Cancelled = q.finishIfCancelled(id, s)
 	if out.Cancelled {
 		return out
 	}
-	if m.Expiries < maxExpiries {
+	if !rules.TooManyExpiries(m.Expiries, out.UncountedExpiries, maxExpiries) {
 		q.putSlot(id, s, Slot{s.Pending, &m})
 		return out
 	}
 	reason := fmt.Sprintf("lease expired %d times", m.Expiries)
+	if out.UncountedExpiries > 0 {
+		reason += fmt.Sprintf(", %d of them since the checkpoint last changed", m.Expiries-out.UncountedExpiries)
+	}
 	if m.LastError != "" {
 		reason += "; last error: " + m.LastError
 	}

@@ -233,7 +233,7 @@ func (p Periodic) valid() bool {
 	case (p.Timing.Every == 0) == (p.Timing.Cron == ""): // it needs exactly one of them
 		return false
 	}
-	return p.Meta.valid()
+	return p.Meta.valid() && (p.Meta == nil || p.Meta.Checkpoint == nil)
 }
 
 func (s Slot) valid() bool {
@@ -274,6 +274,8 @@ func (m *Message) validAttempts() bool {
 	case m.leased() && m.failures() == 0: // the running attempt counts
 		return false
 	case m.Returned == reaped && m.Expiries == 0:
+		return false
+	case m.meta().UncountedExpiries > unreaped(*m).Expiries:
 		return false
 	}
 	return true

@@ -16,25 +16,19 @@ func (tx *Tx) Removing() (names []string) {
 // read returns a payload's verified bytes. Nothing else about a message
 // changes, so its receipt stays valid.
 func (tx *Tx) Relocate(key, object string, read func(*Payload) ([]byte, error)) (moved int) {
-	relocate := func(m *Message) *Message {
-		if m == nil || m.Payload.Object != object {
-			return m
+	relocate := func(p *Payload) *Payload {
+		if p.Object != object {
+			return p
 		}
-		data, err := read(m.Payload)
+		data, err := read(p)
 		abortIf(err)
-		changed := *m
-		changed.Payload = newPayload(data)
 		moved++
-		return &changed
+		return newPayload(data)
 	}
-	record, _ := get[any](tx, key)
-	switch old := record.(type) {
-	case Slot:
-		set(tx, key, old, Slot{relocate(old.Pending), relocate(old.Claimed)})
-	case Failed:
-		changed := old
-		changed.Message = relocate(old.Message)
-		set(tx, key, old, changed)
+	old, _ := get[any](tx, key)
+	changed := EditMessages(old, func(m *Message) { m.mapPayloads(relocate) })
+	if moved > 0 {
+		tx.write(key, old, changed)
 	}
 	return moved
 }

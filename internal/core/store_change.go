@@ -68,6 +68,12 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		change = c
 		kind = Grow
 		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
+	case queue.CheckpointChange:
+		err = cmp.Or(rules.CheckReceipt(c.Receipt), validate.Checkpoint(c.Checkpoint))
+		op.Payloads = append(op.Payloads, len(c.Checkpoint))
+		c.Checkpoint = bytes.Clone(c.Checkpoint)
+		change = c
+		kind = Grow
 	case queue.ReapChange:
 		c.MaxExpiries = cmp.Or(c.MaxExpiries, rules.DefaultMaxExpiries)
 		change = c
@@ -193,6 +199,8 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 		out.Failed, err = tx.fail(c.Receipt, c.Options)
 	case queue.ReplacePayloadChange:
 		err = tx.replacePayload(c.Receipt, c.Payload)
+	case queue.CheckpointChange:
+		err = tx.saveCheckpoint(c.Receipt, c.Checkpoint)
 	case queue.ReapChange:
 		out.Returned, err = tx.reapOne(c.Receipt, c.MaxExpiries)
 	case queue.ReprocessChange:

@@ -66,6 +66,12 @@ func (s *Client) ReplacePayload(ctx context.Context, r queue.Receipt, payload []
 	return err
 }
 
+// SaveCheckpoint implements queue.Store.
+func (s *Client) SaveCheckpoint(ctx context.Context, r queue.Receipt, checkpoint []byte) error {
+	_, err := s.change(ctx, queue.CheckpointChange{Receipt: r, Checkpoint: checkpoint})
+	return err
+}
+
 // EnqueueBatch implements queue.Store.
 func (s *Client) EnqueueBatch(ctx context.Context, name string, messages []queue.Message) ([]queue.Enqueued, error) {
 	if err := rules.CheckQueue(name); err != nil || len(messages) == 0 {

@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"errors"
+	"reflect"
 	"strings"
 
 	"example.com/holdfast/internal/rules"
@@ -90,7 +91,9 @@ func (t transfer) Import(ctx context.Context, old, marker string, records []Reco
 			op.Kind = Enqueue
 		}
 		for m := range Refs(r.Key, r.Value) {
-			op.Payloads = append(op.Payloads, len(m.Payload.Data))
+			for p := range m.Payloads {
+				op.Payloads = append(op.Payloads, len(p.Data))
+			}
 		}
 	}
 	return t.runner.Run(ctx, op)
@@ -115,14 +118,15 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 	out := Exported{Revision: tx.Revision(), Unconfirmed: tx.Unconfirmed}
 	out.Marker, _ = get[string](tx, copyKey)
 	var size int64
-	withData := func(m *Message) {
-		data, damage := tx.payload(m.Payload)
+	load := func(p *Payload) *Payload {
+		data, damage := tx.payload(p)
 		if damage != "" {
 			data = nil
 		}
-		m.Payload = &Payload{Size: m.Payload.Size, Data: data}
-		size += m.Payload.Size
+		size += p.Size
+		return &Payload{Size: p.Size, Data: data}
 	}
+	withData := func(m *Message) { m.mapPayloads(load) }
 	for _, table := range exportedTables {
 		from := table + " "
 		if strings.HasPrefix(cursor, from) {
@@ -186,9 +190,10 @@ func (tx *Tx) importRecords(old, marker string, records []Record) error {
 	}
 	set(tx, copyKey, old, marker)
 	tx.notCopying = false
+	// The engine changes a Payload when it commits, and may apply this again.
+	fresh := func(p *Payload) *Payload { return newPayload(p.Data) }
 	for _, r := range records {
-		// The engine changes a Payload when it commits, and may apply this again.
-		tx.importRecord(r.Key, EditMessages(r.Value, func(m *Message) { m.Payload = newPayload(m.Payload.Data) }))
+		tx.importRecord(r.Key, EditMessages(r.Value, func(m *Message) { m.mapPayloads(fresh) }))
 	}
 	return nil
 }
@@ -266,6 +271,9 @@ func Portable(record any) any {
 			m.Uncounted++
 		}
 		m.Lease = nil
+		if reflect.ValueOf(*m.meta()).IsZero() { // not every engine can tell it from none
+			m.Meta = nil
+		}
 		if m.State != queue.Failed {
 			m.State = queue.Ready
 		}

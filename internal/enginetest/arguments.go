@@ -13,6 +13,10 @@ import (
 func (p *program) change() (_ queue.Change, method string, args []any) {
 	name := p.queue()
 	r := recent(p, p.receipts)
+	if p.extended && p.receipts != nil && p.IntN(12) == 0 {
+		c := queue.CheckpointChange{Receipt: r, Checkpoint: p.value()}
+		return c, "SaveCheckpoint", []any{r, c.Checkpoint}
+	}
 	switch kind := p.IntN(36); {
 	case kind >= 33 && p.extended:
 		f := p.flow(0)
@@ -68,7 +72,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		c := queue.ReapChange{Receipt: r, MaxExpiries: p.Uint64N(3)}
 		return c, "Reap", []any{queue.ReapOptions{Receipt: &r, MaxExpiries: c.MaxExpiries}}
 	case kind < 28:
-		o := queue.ReprocessOptions{Namespace: p.namespace(), WithoutChildren: p.flip()}
+		o := queue.ReprocessOptions{Namespace: p.namespace(), WithoutChildren: p.flip(), FromStart: p.flip()}
 		c := queue.ReprocessChange{FailedName: p.failedName(), Options: o}
 		if p.IntN(3) == 0 {
 			return c, "Reprocess", []any{p.ref()}

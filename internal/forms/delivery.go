@@ -1,6 +1,7 @@
 package forms
 
 import (
+	"encoding/json"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -21,6 +22,9 @@ type Delivery struct {
 	Failures   uint64     `json:"failures" doc:"earlier attempts that counted as failures"`
 	Expiries   uint64     `json:"expiries" doc:"earlier attempts whose lease expired"`
 
+	Checkpoint        json.RawMessage `json:"checkpoint,omitempty" doc:"the value that an earlier attempt last saved, with white space between tokens removed"`
+	UncountedExpiries uint64          `json:"uncounted_expiries,omitempty" doc:"expiries before the checkpoint last changed"`
+
 	Kind     string            `json:"kind,omitempty"`
 	Headers  map[string]string `json:"headers,omitempty"`
 	Children int               `json:"children,omitempty" doc:"the number of its children in a flow"`
@@ -31,6 +35,6 @@ func DeliveryOf(d queue.Delivery) Delivery {
 	r := d.Receipt
 	return Delivery{
 		r.String(), r.Queue, r.ID, r.Generation, r.Attempt, d.Fence, OrNull(d.Deadline), d.Key,
-		d.EnqueuedAt.UTC(), d.LastError, d.Failures, d.Expiries, d.Kind, d.Headers, d.Children,
+		d.EnqueuedAt.UTC(), d.LastError, d.Failures, d.Expiries, d.Checkpoint, d.UncountedExpiries, d.Kind, d.Headers, d.Children,
 	}
 }

@@ -35,6 +35,10 @@ type Entry struct {
 	Progress     json.RawMessage   `json:"progress,omitempty" doc:"last reported by the running attempt"`
 	Cancelling   bool              `json:"cancelling,omitempty" doc:"cancelled, but still processing"`
 
+	Checkpoint        json.RawMessage `json:"checkpoint,omitempty" doc:"last saved by any attempt; not set in listings"`
+	Steps             []Step          `json:"steps,omitempty" doc:"the finished steps that the checkpoint records, in the order in which they finished"`
+	UncountedExpiries uint64          `json:"uncounted_expiries,omitempty" doc:"expiries before the checkpoint last changed"`
+
 	Receipt  string     `json:"receipt,omitempty" doc:"set while the message is processing"`
 	Deadline *time.Time `json:"deadline"`
 	Overdue  bool       `json:"overdue"`
@@ -64,6 +68,7 @@ func EntryOf(e queue.Entry) Entry {
 		PayloadBytes: e.PayloadBytes, Object: e.Location,
 		Kind: e.Kind, Headers: e.Headers, Priority: e.Priority, Progress: e.Progress, Cancelling: e.Cancelling,
 		Parent: e.Parent, Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild,
+		Checkpoint: e.Checkpoint, Steps: StepsOf(e.Checkpoint), UncountedExpiries: e.UncountedExpiries,
 		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: e.Returned,
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),
 	}

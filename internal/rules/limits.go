@@ -13,20 +13,31 @@ const (
 	MaxErrorBytes  = 1024 // a longer last error is truncated
 	MaxCursorBytes = 1024 // a longer cursor is refused
 
-	MaxInlineBytes   = 16 << 10 // a result, or the payload of a Periodic
-	MaxProgressBytes = 1024
-	MaxHeaders       = 32
-	MaxHeaderBytes   = 4096 // all names and values of a message
-	MaxFlowMessages  = 5000
-	MaxFlowDepth     = 16   // levels, including the root
-	MaxPeriodic      = 1000 // periodic messages of one queue
-	MaxPriority      = 1000
+	MaxInlineBytes     = 16 << 10 // a result, or the payload of a Periodic
+	MaxProgressBytes   = 1024
+	MaxCheckpointBytes = 64 << 10
+	MaxHeaders         = 32
+	MaxHeaderBytes     = 4096 // all names and values of a message
+	MaxFlowMessages    = 5000
+	MaxFlowDepth       = 16   // levels, including the root
+	MaxPeriodic        = 1000 // periodic messages of one queue
+	MaxPriority        = 1000
 
 	DefaultUniqueFor   = 24 * time.Hour
 	DefaultMaxFailures = 20
 	DefaultMaxExpiries = 10
 	DefaultReapLimit   = 100
 )
+
+// TotalExpiriesFactor times MaxExpiries limits all expiries of a message, however
+// often its checkpoint changes.
+const TotalExpiriesFactor = 100
+
+// TooManyExpiries reports whether a message must fail. Of its expiries, uncounted
+// were before its checkpoint last changed.
+func TooManyExpiries(expiries, uncounted, maxExpiries uint64) bool {
+	return expiries-uncounted >= maxExpiries || expiries/TotalExpiriesFactor >= maxExpiries
+}
 
 // MaxLease is the longest lease or delay.
 const MaxLease = 100 * 365 * 24 * time.Hour

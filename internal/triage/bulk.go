@@ -20,6 +20,8 @@ type Target struct {
 	// user has named.
 	WithoutChildren bool
 
+	FromStart bool // passed to Reprocess
+
 	failure queue.Failure
 	stage   int // higher for a parent than for its children
 	seq     uint64
@@ -77,7 +79,7 @@ func (a Action) Change(t Target) queue.Change {
 	if a == Purge {
 		return queue.PurgeChange{FailedName: t.FailedName, Options: queue.PurgeOptions{Namespace: t.Namespace, Only: t.failure}}
 	}
-	o := queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure, WithoutChildren: t.WithoutChildren}
+	o := queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure, WithoutChildren: t.WithoutChildren, FromStart: t.FromStart}
 	return queue.ReprocessChange{FailedName: t.FailedName, Options: o}
 }
 

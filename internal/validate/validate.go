@@ -78,6 +78,15 @@ func Result(result []byte) error { return checkValue("Result", result, rules.Max
 // Progress is like [Result], with the limit [rules.MaxProgressBytes].
 func Progress(progress []byte) error { return checkValue("Progress", progress, rules.MaxProgressBytes) }
 
+// Checkpoint returns a *FieldError unless checkpoint is one JSON value of at most
+// [rules.MaxCheckpointBytes].
+func Checkpoint(checkpoint []byte) error {
+	if len(checkpoint) == 0 {
+		return &queue.FieldError{Field: "Checkpoint", Reason: "must be a JSON value, but is empty", Err: queue.ErrInvalidPayload}
+	}
+	return checkValue("Checkpoint", checkpoint, rules.MaxCheckpointBytes)
+}
+
 func checkValue(field string, value []byte, limit int) error {
 	if reason, err := rules.CheckValue(value, limit); err != nil {
 		return &queue.FieldError{Field: field, Reason: reason, Err: err}

@@ -14,6 +14,9 @@ end
 function Queue:checkMessage(key, id, m)
   check(m.Seq < self.Next and (not m.Lease or m.Lease.Fence <= tx.header.Fence), 'number that was never issued in', key)
   check(redis.call('HSTRLEN', PAYLOADS, m.Payload) == m.Size, 'missing or damaged payload of', key)
+  local c = tx.checkpointOf(m)
+  check(not c or redis.call('HSTRLEN', PAYLOADS, c.Payload) == c.Size, 'missing or damaged checkpoint of', key)
+  check((meta(m).UncountedExpiries or 0) <= m.Expiries, 'too many uncounted expiries of', key)
   if m.Meta then self:checkMeta(key, id, m) end
 end
 

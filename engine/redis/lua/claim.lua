@@ -31,11 +31,11 @@ function tx.claim(name, o)
     end
     if promoted then
       candidates, batch = {}, 1
-    elseif not ok or not tx.fits(m) or size > 0 and o.MaxBytes > 0 and size + m.Size > o.MaxBytes then
+    elseif not ok or not tx.fits(m) or size > 0 and o.MaxBytes > 0 and size + tx.contentBytes(m) > o.MaxBytes then
       break
     elseif q:deliver(candidates[i].id, s, o, out) then
       if o.Fair and not prioritized then q.Turn = m.Key end
-      i, size = i + 1, size + m.Size
+      i, size = i + 1, size + tx.contentBytes(m)
     elseif #out.Damaged >= MAX_DAMAGED and #out.Deliveries + #out.Damaged >= want then
       return out, true
     else
@@ -80,15 +80,15 @@ function tx.load(name, id, o)
   return out
 end
 
--- deliver leases the front message of s and adds it to out. If the payload is
--- damaged, it fails the message instead and returns false.
+-- deliver leases the front message of s and adds it to out. If its payload or
+-- checkpoint is damaged, it fails the message instead and returns false.
 function Queue:deliver(id, s, o, out)
   local m = copyMessage(s.front)
   if m.Lease then tx.announce('!', self.name) end
-  local payload, damage = tx.payload(m)
+  local payload, checkpoint, part, damage = tx.contents(m)
   if damage then
     needRest()
-    m.LastError = 'damaged payload: ' .. damage
+    m.LastError = 'damaged ' .. part .. ': ' .. damage
     self:count('Damaged')
     out.Damaged[#out.Damaged + 1] = {Queue = self.name, ID = id, FailedName = self:giveUp(id, s, m), Reason = damage}
     return false
@@ -112,6 +112,7 @@ function Queue:deliver(id, s, o, out)
   -- The reply is stored too, so leave out what is usually empty.
   if m.Key ~= '' then d.Key = m.Key end
   if m.Meta then d.Kind, d.Headers, d.Children = m.Meta.Kind, m.Meta.Headers, m.Meta.Children end
+  if checkpoint then d.Checkpoint, d.UncountedExpiries = checkpoint, m.Meta.UncountedExpiries end
   if m.Attempts > 1 or m.LastError ~= '' then d.LastError, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end
   out.Deliveries[#out.Deliveries + 1], tx.delivered = d, tx.delivered + 1
   return true
@@ -131,9 +132,24 @@ function Queue:candidates(fair, limit)
   return list
 end
 
+function tx.contentBytes(m)
+  local c = tx.checkpointOf(m)
+  return c and m.Size + c.Size or m.Size
+end
+
+-- contents is tx.payload for the payload and the checkpoint of m. If one of them
+-- is damaged, it also returns the name of that part and the reason.
+function tx.contents(m)
+  local payload, damage = tx.payload(m)
+  if damage then return nil, nil, 'payload', damage end
+  if not tx.checkpointOf(m) then return payload end
+  local checkpoint, reason = tx.payload(tx.checkpointOf(m))
+  return payload, checkpoint, 'checkpoint', reason
+end
+
 -- fits reports whether the operation may return the payload of m too.
 function tx.fits(m)
-  return tx.bytes == 0 or tx.bytes + m.Size <= MAX_BYTES
+  return tx.bytes == 0 or tx.bytes + tx.contentBytes(m) <= MAX_BYTES
 end
 
 -- payload attaches the payload of m to the reply and returns its position there,

@@ -60,7 +60,7 @@ end
 function Queue:removeFailed(namespace, name, f, counter)
   self:writeFailed(namespace, name, f, false)
   self:count(counter)
-  if counter ~= 'Reprocessed' then removePayload(f.Message.Payload) end
+  if counter ~= 'Reprocessed' then tx.removeContents(f.Message) end
 end
 
 function tx.failed(namespace, name)
@@ -98,6 +98,11 @@ function tx.reprocess(name, o)
   if owner and owner.Generation ~= m.Generation then refuse('uniqueHeld', f.Queue, owner.ID) end
   if x.LostChild then m = edited(m, {LostChild = false}) end
   m.Returned, m.Uncounted, m.Expiries = 'reprocessed', m.Attempts, 0
+  if x.Checkpoint then m = edited(m, {UncountedExpiries = 0}) end
+  if x.Checkpoint and o.FromStart then
+    removePayload(x.Checkpoint.Payload)
+    m.Meta.Checkpoint = nil
+  end
   tx.trackUnhandled(m)
   q:removeFailed(o.Namespace, name, f, 'Reprocessed')
   q:replaceFailure(f, NONE)

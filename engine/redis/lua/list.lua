@@ -9,6 +9,7 @@ function tx.entry(name, id, m)
   if x then
     e.Kind, e.Headers, e.Priority, e.Cancelling = x.Kind, x.Headers, x.Priority, x.Cancelled
     e.Parent, e.Children, e.LiveChildren, e.LostChild = x.Parent, x.Children, x.LiveChildren, x.LostChild
+    e.UncountedExpiries = x.UncountedExpiries
   end
   if leased(m) then
     e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence
@@ -24,9 +25,9 @@ function tx.failedEntry(namespace, name, f)
 end
 
 function tx.withPayload(e, m)
-  local payload, damage = tx.payload(m)
-  if damage then e.LastError = 'damaged payload: ' .. damage end
-  e.Payload = payload
+  local payload, checkpoint, part, damage = tx.contents(m)
+  if damage then e.LastError = 'damaged ' .. part .. ': ' .. damage end
+  e.Payload, e.Checkpoint = payload, checkpoint
   return e
 end
 

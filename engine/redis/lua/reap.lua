@@ -1,5 +1,6 @@
 local REAP_WINDOW = 1000
 local MAX_ERROR_BYTES = 1024
+local TOTAL_EXPIRIES_FACTOR = 100
 
 -- reap needs the queues by name and in order. Store.Reap finds them.
 function calls.reap(o)
@@ -54,14 +55,19 @@ function Queue:expire(id, s, cause, maxExpiries)
   m.Returned, m.Expiries = 'reaped', m.Expiries + 1
   self:count('Reaped')
   local out = {Queue = self.name, ID = id, Attempt = m.Attempts, Cause = cause, Expiries = m.Expiries}
+  local uncounted = meta(m).UncountedExpiries or 0
+  out.UncountedExpiries = uncounted
   tx.announce('!', self.name)
   out.Cancelled = self:finishIfCancelled(id, s)
   if out.Cancelled then return out end
-  if m.Expiries < maxExpiries then
+  if m.Expiries - uncounted < maxExpiries and m.Expiries < TOTAL_EXPIRIES_FACTOR * maxExpiries then
     self:putSlot(id, s, newSlot(s.Pending, m))
     return out
   end
   local reason = 'lease expired ' .. decimal(m.Expiries) .. ' times'
+  if uncounted > 0 then
+    reason = reason .. ', ' .. decimal(m.Expiries - uncounted) .. ' of them since the checkpoint last changed'
+  end
   if m.LastError ~= '' then reason = reason .. '; last error: ' .. m.LastError end
   m.LastError = cutError(reason)
   out.FailedName = self:giveUp(id, s, m)

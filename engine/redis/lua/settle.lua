@@ -30,7 +30,7 @@ end
 -- new Note that says how it ended.
 function Queue:finish(id, s, m, counter, n)
   self:count(counter)
-  if counter ~= 'Failed' then removePayload(m.Payload) end
+  if counter ~= 'Failed' then tx.removeContents(m) end
   self:putSlot(id, s, replace(s, m, nil))
   if self.Extended or counter == 'Failed' then self:ended(id, m, n) end
 end

@@ -11,6 +11,7 @@ function calls.RetryChange(c) return {Returned = tx.retry(c.Receipt, c.Options)}
 function calls.ExtendChange(c) return tx.extend(c.Receipt, c.Lease, c.Progress) end
 function calls.FailChange(c) return {Failed = tx.fail(c.Receipt, c.Options)} end
 function calls.ReplacePayloadChange(c) tx.replacePayload(c.Receipt, c.Payload) end
+function calls.CheckpointChange(c) tx.saveCheckpoint(c.Receipt, c.Checkpoint) end
 function calls.ReapChange(c) return {Returned = tx.reapOne(c.Receipt, c.MaxExpiries)} end
 function calls.ReprocessChange(c) tx.reprocess(c.FailedName, c.Options) end
 function calls.PurgeChange(c) tx.purge(c.Options.Namespace, c.FailedName, c.Options.Only) end

@@ -8,7 +8,8 @@ local function exportMessage(m)
   if not m then return nil end
   local out = copyMessage(m)
   out.Payload, out.Size, out.Lease = {Size = m.Size, Data = tx.payload(m)}, nil, nil
-  return out
+  local c = tx.checkpointOf(m)
+  return c and edited(out, {Checkpoint = {Size = c.Size, Data = tx.payload(c)}}) or out
 end
 
 -- visibleRecord returns the core.Record for an index entry, or nil.
@@ -70,6 +71,7 @@ local function importMessage(m)
   local data = m.Payload.Data
   m.Payload, m.Size, m.Lease, m.Meta = tx.newToken(), #data, nil, m.Meta or nil
   addPayload(m.Payload, data)
+  if tx.checkpointOf(m) then m.Meta.Checkpoint = tx.newCheckpoint(m.Meta.Checkpoint.Data) end
   return m
 end
 
@@ -79,13 +81,13 @@ function tx.importRecord(key, r)
   if kind == 'slot' then
     local q = tx.queue(name)
     local old = q:slot(rest)
-    for _, m in ipairs(messages(old)) do removePayload(m.Payload) end
+    for _, m in ipairs(messages(old)) do tx.removeContents(m) end
     q:putSlot(rest, old, r and newSlot(importMessage(r.Pending), importMessage(r.Claimed)) or EMPTY_SLOT)
   elseif kind == 'failed' then
     local old = get(failedRecord, key)
     if old then
       tx.queue(old.Queue):writeFailed(name, rest, old, false)
-      removePayload(old.Message.Payload)
+      tx.removeContents(old.Message)
     end
     if r then tx.queue(r.Queue):addFailed(name, rest, r.ID, importMessage(r.Message), r.FailedAt) end
   elseif kind == 'note' then

@@ -32,6 +32,7 @@ func (s *fixture) calls() []call {
 		{"Retry", func(ctx context.Context) error { return errOf(s.Store.Retry(ctx, r, queue.RetryOptions{})) }},
 		{"Extend", func(ctx context.Context) error { return errOf(s.Store.Extend(ctx, r, minute)) }},
 		{"Fail", func(ctx context.Context) error { return errOf(s.Store.Fail(ctx, r, queue.FailOptions{})) }},
+		{"SaveCheckpoint", func(ctx context.Context) error { return s.Store.SaveCheckpoint(ctx, r, []byte("1")) }},
 		{"ReplacePayload", func(ctx context.Context) error { return s.Store.ReplacePayload(ctx, r, []byte("1")) }},
 		{"Reap", func(ctx context.Context) error { return errOf(s.Store.Reap(ctx, queue.ReapOptions{Receipt: &r})) }},
 		{"Reprocess", func(ctx context.Context) error { return s.Store.Reprocess(ctx, queue.Ref{Queue: mail, ID: "failed"}) }},

@@ -57,6 +57,7 @@ func malformedReceipts(s *fixture) {
 			queue.AckChange{Receipt: r}, queue.ReleaseChange{Receipt: r}, queue.RetryChange{Receipt: r},
 			queue.ExtendChange{Receipt: r}, queue.FailChange{Receipt: r}, queue.ReapChange{Receipt: r},
 			queue.ReplacePayloadChange{Receipt: r, Payload: []byte("1")},
+			queue.CheckpointChange{Receipt: r, Checkpoint: []byte("1")},
 		} {
 			s.is(errOf(s.Store.Update(s.ctx, c)), queue.ErrInvalidReceipt)
 		}

@@ -58,6 +58,7 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 		queue.RunNowChange{Ref: ref(desk, "l")},
 		queue.LoadChange{Queue: desk, ID: "l"},
 		queue.ReplacePayloadChange{Receipt: held, Payload: []byte(`"after"`)},
+		queue.CheckpointChange{Receipt: held, Checkpoint: []byte("1")},
 		queue.ReapChange{Receipt: named},
 		queue.ReprocessChange{FailedName: "p"},
 		queue.PurgeChange{FailedName: "q"},
@@ -177,7 +178,7 @@ func rollbackOnConflict(s *fixture) {
 		{queue.ErrGone, good[4]},      // failed already
 		{queue.ErrDuplicate, good[5]}, // enqueued already
 		{queue.ErrFailedExists, queue.FailChange{Receipt: free, Options: queue.FailOptions{As: "e"}}}, // taken just before
-		{queue.ErrLeased, good[n-5]},                             // loaded already
+		{queue.ErrLeased, good[n-6]},                             // loaded already
 		{queue.ErrStale, good[n-3]},                              // reaped already
 		{queue.ErrNotFailed, good[n-2]},                          // reprocessed already
 		{queue.ErrNotFailed, queue.PurgeChange{FailedName: "p"}}, // reprocessed already

@@ -64,6 +64,7 @@ var groups = []struct {
 	{"extend", extendCases},
 	{"fail", failCases},
 	{"reap", reapCases},
+	{"checkpoint", checkpointCases},
 	{"reprocess", reprocessCases},
 	{"matrix", matrixCases()},
 	{"keys", keyCases},

@@ -65,6 +65,7 @@ func (s *fixture) list(name string, revision uint64) []queue.Entry {
 			s.Fatalf("%s/%s is %s, with the blocker %q", name, e.ID, e.State, one.Blocker)
 		}
 		e.Payload = one.Payload
+		e.Checkpoint = one.Checkpoint
 		one.Blocker = queue.Blocker{}
 		if got, want := entryLine(one), entryLine(e); got != want {
 			s.Fatalf("Show and List differ\nshow: %s\nlist: %s", got, want)
@@ -90,6 +91,7 @@ func (s *fixture) listFailed(f queue.FailedFilter, revision uint64) []queue.Entr
 		one, err := s.Store.LookupFailed(s.ctx, e.FailedName, queue.FailedFilter{Namespace: f.Namespace})
 		s.must(err)
 		e.Payload = one.Payload
+		e.Checkpoint = one.Checkpoint
 		if got, want := entryLine(one), entryLine(e); got != want {
 			s.Fatalf("ShowFailed and ListFailed differ\nshow: %s\nlist: %s", got, want)
 		}
@@ -141,7 +143,11 @@ func entryLine(e queue.Entry) string {
 	if n := len(e.Payload); n > 1000 {
 		payload = fmt.Sprintf("%q… of %d bytes …%q", e.Payload[:100], n, e.Payload[n-100:])
 	}
+	if e.Checkpoint != nil {
+		payload += fmt.Sprintf(" checkpoint %.100q of %d bytes", e.Checkpoint, len(e.Checkpoint))
+	}
 	e.Payload = nil
+	e.Checkpoint = nil
 	return fmt.Sprintf("entry %+v payload %s", e, payload)
 }
 

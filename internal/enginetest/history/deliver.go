@@ -151,7 +151,7 @@ func (m *Model) take(x *message, st Step, got Delivered) Delivered {
 	return Delivered{
 		Receipt: m.receipt(x, got.Receipt), Content: x.content, Key: x.key, Fence: x.fence,
 		Deadline: x.deadline, EnqueuedAt: x.enqueuedAt, LastError: x.lastError,
-		Failures: failures, Expiries: x.expiries, Children: x.children,
+		Failures: failures, Expiries: x.expiries, UncountedExpiries: x.uncountedExpiries, Children: x.children,
 	}
 }
 

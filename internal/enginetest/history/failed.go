@@ -39,6 +39,10 @@ func (m *Model) removeFailed(st Step) Result {
 	} else if err := m.reprocess(x, st.WithoutChildren); err != nil {
 		return refused(err)
 	}
+	if st.FromStart && x.content.Checkpoint != "" {
+		m.reach("checkpoint: Reprocess deletes it")
+		x.content.Checkpoint = ""
+	}
 	return Result{}
 }
 
@@ -73,6 +77,7 @@ func (m *Model) reprocess(x *message, withoutChildren bool) error {
 	x.phase = reprocessed
 	x.uncounted = x.attempts
 	x.expiries = 0
+	x.uncountedExpiries = 0
 	x.ending = ending{}
 	x.keyUntil = 0
 	m.queue(x.queue).counters.Reprocessed++

@@ -18,6 +18,7 @@ const (
 	Priorities
 	Outcomes
 	Limits
+	Checkpoints
 
 	// Schedules adds periodic messages and RunNow. It requires a Mix.Unit of one
 	// minute, and a clock that does not move during a call: a store computes ticks
@@ -33,9 +34,10 @@ var Themes = []Features{
 	Flows | Cancellation | Outcomes,
 	UniqueKeys | Cancellation | Outcomes,
 	Flows | UniqueKeys | Cancellation,
+	Checkpoints,
 	Limits | Priorities,
 	Schedules | Priorities | Cancellation,
-	Flows | UniqueKeys | Cancellation | Priorities | Outcomes | Limits | Schedules,
+	Flows | UniqueKeys | Cancellation | Priorities | Outcomes | Checkpoints | Limits | Schedules,
 }
 
 // Theme returns a copy of x with the features of Themes[n], counted cyclically.
@@ -73,6 +75,9 @@ func (x Mix) primeFeatures() (out []Step) {
 		}
 		fails, holds := x.IDs[1], x.IDs[2]
 		out = append(out, unique(fails), load(fails), Step{Op: Retry, Most: 1}, unique(holds), load(holds))
+	}
+	if x.has(Checkpoints) { // leaves a leased message with a checkpoint
+		out = append(out, load(x.IDs[0]), Step{Op: SaveCheckpoint, Version: 1})
 	}
 	if x.has(Limits) {
 		first := x.Queues[0]

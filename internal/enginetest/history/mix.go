@@ -52,6 +52,7 @@ var weights = []weight{
 	{Retry, 2, Flows}, {Fail, 3, Flows}, {Load, 2, Flows},
 	{Enqueue, 8, UniqueKeys}, {Claim, 4, UniqueKeys}, {Ack, 4, UniqueKeys}, {Fail, 2, UniqueKeys}, {Reprocess, 2, UniqueKeys},
 	{Cancel, 7, Cancellation},
+	{SaveCheckpoint, 12, Checkpoints}, {Reap, 8, Checkpoints}, {Claim, 6, Checkpoints}, {Show, 2, Checkpoints},
 	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes},
 	{SetPeriodic, 4, Schedules}, {RunPeriodic, 2, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
 	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 3, Schedules},
@@ -103,7 +104,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 	case Load:
 		st.IDs = []string{x.id(rng)}
 		x.lease(&st, rng)
-	case Ack, Release, Retry, Extend, Fail, ReplacePayload:
+	case Ack, Release, Retry, Extend, Fail, ReplacePayload, SaveCheckpoint:
 		return x.settlement(op, rng, k)
 	case Reap:
 		st.Queue = ""
@@ -121,6 +122,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st.Space, name = k.failedName(rng, x.IDs)
 		st.IDs = []string{name}
 		st.WithoutChildren = op == Reprocess && x.has(Flows) && rng.IntN(2) == 0
+		st.FromStart = op == Reprocess && x.has(Checkpoints) && rng.IntN(2) == 0
 	case Clear:
 		st.Leased = rng.IntN(3) == 0
 	case Namespace, ListFailed:
@@ -225,7 +227,7 @@ func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 	case Fail:
 		st.Cause = pick(rng, "", "never")
 		st.As = pick(rng, "", "", pick(rng, x.IDs...))
-	case ReplacePayload:
+	case ReplacePayload, SaveCheckpoint:
 		st.Version = 1 + rng.IntN(3)
 	}
 	return st, st.Receipt != ""

@@ -71,6 +71,7 @@ type message struct {
 	phase        phase
 
 	attempts, uncounted, expiries uint64
+	uncountedExpiries             uint64 // before the checkpoint last changed
 	lastError                     string
 
 	// Of the last claim.

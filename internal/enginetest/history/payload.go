@@ -17,18 +17,20 @@ func Payload(id string, version int) []byte {
 	return []byte(`{ ` + v + `"id":"` + id + `", "n":9007199254740993, "s":"😀 <&> \u2028" }`)
 }
 
-// Content identifies a message's payload.
+// Content identifies a message's payload and checkpoint.
 type Content struct {
 	Version int `json:"version,omitempty"`
 
 	// Source is the ID or schedule name that the payload was made for, if the
 	// store gave the message another ID.
 	Source string `json:"source,omitempty"`
+
+	Checkpoint string `json:"checkpoint,omitempty"`
 }
 
 // contentOf identifies the payload of message id, or returns an error if any
 // byte is wrong.
-func contentOf(id string, payload []byte) (c Content, _ error) {
+func contentOf(id string, payload, checkpoint []byte) (c Content, _ error) {
 	var fields struct {
 		V  int
 		ID string
@@ -38,6 +40,7 @@ func contentOf(id string, payload []byte) (c Content, _ error) {
 		return c, fmt.Errorf("the payload of %s is %q", id, payload)
 	}
 	c.Version = fields.V
+	c.Checkpoint = string(checkpoint)
 	if fields.ID != id {
 		c.Source = fields.ID
 	}
@@ -51,3 +54,6 @@ func ackResult(st Step) string {
 	}
 	return strconv.Itoa(st.Version)
 }
+
+// checkpointOf returns the checkpoint that a step saves.
+func checkpointOf(st Step) string { return "[ " + strconv.Itoa(st.Version) + " ]" }

@@ -78,10 +78,13 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 		}
 	case ReplacePayload:
 		err = s.ReplacePayload(ctx, r, Payload(r.ID, st.Version))
+	case SaveCheckpoint:
+		err = s.SaveCheckpoint(ctx, r, []byte(checkpointOf(st)))
 	case Reap:
 		return reap(ctx, s, st, r)
 	case Reprocess:
-		err = byname.Reprocess(ctx, s, st.IDs[0], queue.ReprocessOptions{Namespace: st.Space, WithoutChildren: st.WithoutChildren})
+		o := queue.ReprocessOptions{Namespace: st.Space, WithoutChildren: st.WithoutChildren, FromStart: st.FromStart}
+		err = byname.Reprocess(ctx, s, st.IDs[0], o)
 	case Purge:
 		err = byname.Purge(ctx, s, st.IDs[0], queue.PurgeOptions{Namespace: st.Space})
 	case Clear:
@@ -181,14 +184,14 @@ func (a *Result) accept(es ...queue.Enqueued) {
 
 func (a *Result) deliver(ds ...queue.Delivery) error {
 	for _, d := range ds {
-		content, err := contentOf(d.Receipt.ID, d.Payload)
+		content, err := contentOf(d.Receipt.ID, d.Payload, d.Checkpoint)
 		if err != nil {
 			return fmt.Errorf("%s: %w", d.Receipt, err)
 		}
 		a.Deliveries = append(a.Deliveries, Delivered{
 			Receipt: d.Receipt.String(), Content: content, Children: d.Children, Key: d.Key, Fence: d.Fence,
 			Deadline: millis(d.Deadline), EnqueuedAt: millis(d.EnqueuedAt),
-			LastError: errorText(d.LastError), Failures: d.Failures, Expiries: d.Expiries,
+			LastError: errorText(d.LastError), Failures: d.Failures, Expiries: d.Expiries, UncountedExpiries: d.UncountedExpiries,
 		})
 	}
 	return nil

@@ -78,7 +78,7 @@ func entry(e queue.Entry) (Entry, error) {
 	}
 	var err error
 	if e.Payload != nil {
-		s.Content, err = contentOf(e.ID, e.Payload)
+		s.Content, err = contentOf(e.ID, e.Payload, e.Checkpoint)
 	}
 	return s, err
 }

@@ -64,6 +64,8 @@ type Delivered struct {
 	LastError  string  `json:"last_error,omitempty"`
 	Failures   uint64  `json:"failures,omitempty"`
 	Expiries   uint64  `json:"expiries,omitempty"`
+
+	UncountedExpiries uint64 `json:"uncounted_expiries,omitempty"`
 }
 
 // A Reaped is a queue.Returned from Reap.

@@ -96,7 +96,14 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		m.end(x, failed)
 		want.Failed = name
 	case ReplacePayload:
-		x.content = Content{Version: st.Version}
+		x.content = Content{Version: st.Version, Checkpoint: x.content.Checkpoint}
+	case SaveCheckpoint:
+		if x.content.Checkpoint == checkpointOf(st) {
+			m.reach("checkpoint: the same bytes are no change")
+			break
+		}
+		x.content.Checkpoint = checkpointOf(st)
+		x.uncountedExpiries = counted
 	}
 	return want
 }
@@ -147,17 +154,24 @@ func (m *Model) expire(x *message, why string, st Step, got Reaped) Reaped {
 	}
 	m.queue(x.queue).counters.Reaped++
 	out := Reaped{Queue: x.queue, ID: x.id, Attempt: x.attempts, Cause: why, Expiries: x.expiries, Cancelled: x.cancelling}
+	limit := cmp.Or(st.Most, rules.DefaultMaxExpiries)
+	since := x.expiries - x.uncountedExpiries
 	switch {
 	case x.cancelling:
 		m.reach("cancel: a reap ends a marked message")
 		m.end(x, cancelled)
-	case x.expiries >= cmp.Or(st.Most, rules.DefaultMaxExpiries):
+	case since >= limit || x.expiries >= 100*limit:
 		text := fmt.Sprintf("lease expired %d times", x.expiries)
+		if since < x.expiries {
+			text += fmt.Sprintf(", %d of them since the checkpoint last changed", since)
+		}
 		if x.lastError != "" {
 			text += "; last error: " + x.lastError
 		}
 		x.lastError = text
 		out.Failed = m.fail(x, got.Failed)
+	case x.expiries >= limit:
+		m.reach("checkpoint: a change keeps the message from failing")
 	}
 	return out
 }

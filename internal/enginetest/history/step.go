@@ -19,6 +19,7 @@ const (
 	Extend         = "extend"
 	Fail           = "fail"
 	ReplacePayload = "replace payload"
+	SaveCheckpoint = "save checkpoint"
 	Reap           = "reap" // of one claim, if there is a receipt
 	Reprocess      = "reprocess"
 	Clear          = "clear"
@@ -86,10 +87,11 @@ type Step struct {
 	Cause   string        `json:"cause,omitempty"`   // retry, fail
 	As      string        `json:"as,omitempty"`      // fail
 	Leased  bool          `json:"leased,omitempty"`  // clear
-	Version int           `json:"version,omitempty"` // replace payload; ack: the result
+	Version int           `json:"version,omitempty"` // replace payload, save checkpoint; ack: the result
 
 	Unhandled       bool `json:"unhandled,omitempty"`        // release
 	WithoutChildren bool `json:"without_children,omitempty"` // reprocess
+	FromStart       bool `json:"from_start,omitempty"`       // reprocess
 
 	State queue.State `json:"state,omitempty"` // list filter
 	Key   string      `json:"key,omitempty"`   // list filter
@@ -115,7 +117,7 @@ type Schedule struct {
 // With returns the step with receipt filled in wherever one is required.
 func (st Step) With(receipt string) Step {
 	switch st.Op {
-	case Ack, Release, Retry, Extend, Fail, ReplacePayload:
+	case Ack, Release, Retry, Extend, Fail, ReplacePayload, SaveCheckpoint:
 		st.Receipt = receipt
 	}
 	changes := st.Changes

@@ -34,22 +34,30 @@ type Object struct {
 // stores their locations in the records. Small payloads share an object as the
 // elements of a JSON array. A single payload is stored as it is.
 func PackPayloads(tree *index.Tree, rand io.Reader) (objects []Object, err error) {
-	var refs []core.Ref
+	type unstored struct {
+		owner   core.Ref
+		payload *core.Payload
+	}
+	var list []unstored
 	for key, record := range tree.Changed() {
 		for ref := range core.Refs(key, record) {
-			if ref.Payload.Data != nil {
-				refs = append(refs, ref)
+			for p := range ref.Payloads {
+				if p.Data != nil {
+					list = append(list, unstored{ref, p})
+				}
 			}
 		}
 	}
 	// Keep delivery order, so that the messages of an object finish together.
-	slices.SortFunc(refs, func(a, b core.Ref) int { return cmp.Or(cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Seq, b.Seq)) })
+	slices.SortFunc(list, func(a, b unstored) int {
+		return cmp.Or(cmp.Compare(a.owner.Queue, b.owner.Queue), cmp.Compare(a.owner.Seq, b.owner.Seq))
+	})
 
 	var groups [][]*core.Payload
 	shared := 0                   // index of the group being filled
 	size := int64(MaxBatchObject) // its size; the first small payload starts a new one
-	for _, ref := range refs {
-		p := ref.Payload
+	for _, u := range list {
+		p := u.payload
 		if p.Size > SmallPayload {
 			groups = append(groups, []*core.Payload{p})
 			continue

@@ -74,7 +74,9 @@ func ReferencedObjects(st *State) (map[Token]bool, error) {
 	}
 	return named, st.View(func(tx *core.Tx) error {
 		for m := range tx.Messages {
-			named[RefOf(m.Payload).Object] = true
+			for p := range m.Payloads {
+				named[RefOf(p).Object] = true
+			}
 		}
 		return nil
 	})

@@ -101,8 +101,10 @@ var strictJSON = json.RejectUnknownMembers(true)
 func decodeIndexRecord(key string, text []byte) (any, error) {
 	record, err := core.Decode(key, func(v any) error { return json.Unmarshal(text, v, strictJSON) })
 	for ref := range core.Refs(key, record) {
-		if _, ok := ParseToken(ref.Payload.Object); !ok {
-			return nil, invalidObjectName(ref.Payload.Object)
+		for p := range ref.Payloads {
+			if _, ok := ParseToken(p.Object); !ok {
+				return nil, invalidObjectName(p.Object)
+			}
 		}
 	}
 	return record, err

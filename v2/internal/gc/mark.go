@@ -20,7 +20,7 @@ type plan struct {
 type payloadObject struct {
 	name string
 	usage
-	messages int
+	messages int    // a message with a checkpoint in this object may count twice
 	live     int64  // bytes of those messages' payloads
 	queue    string // of one of the messages
 	seq      uint64
@@ -46,14 +46,16 @@ func (c *collector) mark(s Snapshot) (err error) {
 		c.plan.removals = tx.Removing()
 		payloads := map[string]*payloadObject{}
 		for m := range tx.Messages {
-			o := payloads[m.Payload.Object]
-			if o == nil {
-				// Clone the name: it points into a cached block.
-				o = &payloadObject{name: m.Payload.Object, queue: strings.Clone(m.Queue), seq: m.Seq}
-				payloads[o.name] = o
+			for p := range m.Payloads {
+				o := payloads[p.Object]
+				if o == nil {
+					// Clone the name: it points into a cached block.
+					o = &payloadObject{name: p.Object, queue: strings.Clone(m.Queue), seq: m.Seq}
+					payloads[o.name] = o
+				}
+				o.messages++
+				o.live += p.Size
 			}
-			o.messages++
-			o.live += m.Payload.Size
 		}
 		c.classify(s, payloads)
 		gain := min(indexGain+c.planRepack(tx, payloads), c.report.LiveBytes)

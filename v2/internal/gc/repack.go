@@ -64,8 +64,10 @@ func (c *collector) planRepack(tx *core.Tx, payloads map[string]*payloadObject) 
 		return 0
 	}
 	for m := range tx.Messages {
-		if o := payloads[m.Payload.Object]; o.sparse() {
-			o.records = append(o.records, strings.Clone(m.Record))
+		for p := range m.Payloads {
+			if o := payloads[p.Object]; o.sparse() {
+				o.records = append(o.records, strings.Clone(m.Record))
+			}
 		}
 	}
 	c.plan.repack = list

@@ -106,7 +106,7 @@ func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 				add(key, r.Window)
 			}
 			for m := range core.Refs(key, record) {
-				add(key, m.Meta)
+				add(key, withoutLocation(m.Meta))
 				if m.Lease != nil && m.Lease.Progress != "" {
 					add(key, m.Lease.Progress)
 				}
@@ -118,10 +118,23 @@ func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 	return lines, err
 }
 
+// withoutLocation omits where the checkpoint is stored, which differs between runs.
+func withoutLocation(x *core.Meta) *core.Meta {
+	if x == nil || x.Checkpoint == nil {
+		return x
+	}
+	portable := *x
+	portable.Checkpoint = &core.Payload{Size: x.Checkpoint.Size}
+	return &portable
+}
+
 func describe(e queue.Entry) string {
 	payload := string(e.Payload)
 	if len(payload) > 40 {
 		payload = fmt.Sprintf("%s… (%d bytes, %08x)", payload[:20], len(payload), disk.Checksum(e.Payload))
+	}
+	if e.Checkpoint != nil {
+		payload += " checkpoint=" + string(e.Checkpoint)
 	}
 	return fmt.Sprintf("%s %s %s seq=%d attempts=%d uncounted=%d expiries=%d back=%q deadline=%d label=%q fence=%d key=%q error=%q %s",
 		e.ID, e.State, e.NotBefore.UTC(), e.Seq, e.Attempts, e.Uncounted, e.Expiries, e.Returned, e.Deadline.UnixMilli(), e.Label, e.Fence, e.Key, e.LastError, payload)

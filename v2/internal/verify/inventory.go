@@ -71,11 +71,16 @@ func (inv *Inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		// Clone the names, which would otherwise keep whole blocks in memory.
-		p := Payload{*disk.RefOf(m.Payload), strings.Clone(m.Queue), strings.Clone(m.ID)}
-		inv.Referenced[p.Object] = true
-		if !tx.Hidden(m) {
-			byObject[p.Object] = append(byObject[p.Object], p)
+		hidden := tx.Hidden(m)
+		for stored := range m.Payloads {
+			// Clone the names, which would otherwise keep whole blocks in memory.
+			p := Payload{*disk.RefOf(stored), strings.Clone(m.Queue), strings.Clone(m.ID)}
+			inv.Referenced[p.Object] = true
+			if !hidden {
+				byObject[p.Object] = append(byObject[p.Object], p)
+			}
+		}
+		if !hidden {
 			count(r, m, snap.Now)
 		}
 	}

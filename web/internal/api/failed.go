@@ -45,6 +45,7 @@ func (in failedIn) entry(ctx context.Context, s queue.Store) (queue.Entry, error
 		return e, err
 	}
 	e.Payload = nil
+	e.Checkpoint = nil
 	otherGeneration := in.Generation != "" && in.Generation != e.Generation
 	otherAttempt := in.Attempts != nil && *in.Attempts != e.Attempts
 	if otherGeneration || otherAttempt {
@@ -69,6 +70,7 @@ func (in failedIn) target(ctx context.Context, s *Server) (triage.Target, error)
 type reprocessIn struct {
 	failedIn
 	WithoutChildren bool `json:"without_children" doc:"run a parent although a required child was cancelled or purged"`
+	FromStart       bool `json:"from_start" doc:"delete the checkpoint, so that every step runs again"`
 }
 
 func reprocess(ctx context.Context, s *Server, in reprocessIn) (nothing, error) {
@@ -77,6 +79,7 @@ func reprocess(ctx context.Context, s *Server, in reprocessIn) (nothing, error) 
 		return nothing{}, err
 	}
 	target.WithoutChildren = in.WithoutChildren
+	target.FromStart = in.FromStart
 	_, err = uncertain.Apply(ctx, s.Store, triage.Reprocess.Change(target))
 	return nothing{}, err
 }

@@ -21,6 +21,7 @@ var routes = []route{
 	post("/v1/release", smallBody, "Return a message to its queue without counting a failure.", release),
 	post("/v1/retry", smallBody, "Count a failure and schedule another attempt, or fail the message at max_failures.", retry),
 	post("/v1/extend", smallBody, "Renew a lease, report progress and check for cancellation.", extend),
+	post("/v1/checkpoint", oneBody, "Save a checkpoint, which every later attempt of the message receives. It does not renew the lease.", saveCheckpoint),
 	post("/v1/fail", smallBody, "Mark a message as failed, without further attempts.", fail),
 	post("/v1/reap", smallBody, "End expired leases, or the lease with the given receipt.", reap),
 

@@ -117,6 +117,16 @@ func extend(ctx context.Context, s *Server, in extendIn) (out extendOut, err err
 	return extendOut{forms.OrNull(done.Deadline), done.Cancelling}, err
 }
 
+type checkpointIn struct {
+	receiptIn
+	Checkpoint json.RawMessage `json:"checkpoint" required:"true" doc:"any JSON value of at most 64 KiB; it replaces the previous one"`
+}
+
+func saveCheckpoint(ctx context.Context, s *Server, in checkpointIn) (nothing, error) {
+	_, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) error { return s.Store.SaveCheckpoint(ctx, r, in.Checkpoint) })
+	return nothing{}, err
+}
+
 type failIn struct {
 	receiptIn
 	Cause string `json:"cause" lossy:"true" doc:"the error text; truncated to 1 KiB"`
@@ -145,7 +155,7 @@ type reapIn struct {
 	Queues      []string `json:"queues" doc:"default: all queues"`
 	Receipt     string   `json:"receipt" doc:"end this lease, even if it has not expired"`
 	Limit       int      `json:"limit" doc:"the maximum number of leases to end; default: 100"`
-	MaxExpiries uint64   `json:"max_expiries" doc:"fail a message once this many of its leases have expired; default: 10"`
+	MaxExpiries uint64   `json:"max_expiries" doc:"fail a message once this many of its leases have expired since its checkpoint last changed, or 100 times as many in total; default: 10"`
 }
 
 type reapOut struct {

@@ -64,6 +64,17 @@ func fillFeatures(s store) (past queue.Ref) {
 	must(s.SetPeriodic(ctx, queue.Periodic{Queue: "clock", Name: "leap", Cron: "30 2 29 2 *", Zone: "Europe/Oslo", SkipMissed: true, Message: high}))
 	must(s.RunPeriodic(ctx, "clock", "leap"))
 
+	for _, id := range []string{"resumes", "failed-late", "restarted"} {
+		add("steps", queue.Message{ID: id})
+		must(s.Update(ctx, queue.ReapChange{Receipt: load(s, "steps", id)}))
+		r := load(s, "steps", id)
+		check(s.SaveCheckpoint(ctx, r, []byte(`[ "`+id+`" ]`)))
+		if id != "resumes" {
+			must(s.Fail(ctx, r, queue.FailOptions{}))
+		}
+	}
+	check(byname.Reprocess(ctx, s, "restarted", queue.ReprocessOptions{FromStart: true}))
+
 	flow("cancelled", "orphan") // Update leaves the cascade to a sweep
 	must(s.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "parents", ID: "cancelled"}}))
 	return past
@@ -98,6 +109,10 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 	}
 	equal(must(to.ListPeriodic(ctx, "clock")), must(from.ListPeriodic(ctx, "clock")))
 	equal(claim("limited"), "[highmaila\nb]") // the rate allows one more
+
+	resumed := must(to.Load(ctx, "steps", "resumes", queue.LoadOptions{}))
+	equal(fmt.Sprintf("%s %d", resumed.Checkpoint, resumed.UncountedExpiries), `[ "resumes" ] 1`)
+	equal(string(must(to.ShowFailed(ctx, queue.Ref{Queue: "steps", ID: "failed-late"})).Checkpoint), `[ "failed-late" ]`)
 
 	// Cancellations end with a claim or a reap, whichever is first.
 	equal(claim("other"), "[]")

@@ -39,7 +39,9 @@ func (s *summary) add(r core.Record) {
 		s.counted += q.Counts.Ready + q.Counts.Failed
 	}
 	for m := range core.Refs(r.Key, r.Value) {
-		hash.Write(m.Payload.Data)
+		for p := range m.Payloads {
+			hash.Write(p.Data)
+		}
 		s.PayloadBytes += m.Payload.Size
 		switch m.State {
 		case queue.Failed:
@@ -131,8 +133,10 @@ func (c *copier) checkSource(page core.Exported) error {
 			return fmt.Errorf("%s: %w", r.Key, ErrOpenImport)
 		}
 		for m := range core.Refs(r.Key, r.Value) {
-			if len(m.Payload.Data) == 0 {
-				return fmt.Errorf("message %s/%s (%s): %w", m.Queue, m.ID, m.State, queue.ErrDamaged)
+			for p := range m.Payloads {
+				if len(p.Data) == 0 {
+					return fmt.Errorf("message %s/%s (%s): %w", m.Queue, m.ID, m.State, queue.ErrDamaged)
+				}
 			}
 		}
 	}

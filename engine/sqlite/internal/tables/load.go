@@ -138,15 +138,17 @@ func Verify(c Conn, tx *core.Tx) error {
 	if err := tx.Check(); err != nil {
 		return err
 	}
-	var messages, payloads int64
+	var used, payloads int64
 	for m := range tx.Messages {
-		if _, damage, err := tx.ReadPayload(m.Payload); err != nil || damage != "" {
-			return cmp.Or(err, corrupt("%s/%s: %s", m.Queue, m.ID, damage))
+		for p := range m.Payloads {
+			if _, damage, err := tx.ReadPayload(p); err != nil || damage != "" {
+				return cmp.Or(err, corrupt("%s/%s: %s", m.Queue, m.ID, damage))
+			}
+			used++
 		}
-		messages++
 	}
-	if err := c.Query("SELECT count(*) FROM holdfast_payloads", nil, []any{&payloads}, nil); err != nil || payloads != messages {
-		return cmp.Or(err, corrupt("%d payloads for %d messages", payloads, messages))
+	if err := c.Query("SELECT count(*) FROM holdfast_payloads", nil, []any{&payloads}, nil); err != nil || payloads != used {
+		return cmp.Or(err, corrupt("%d payloads, but the messages refer to %d", payloads, used))
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package tables
 import (
 	"fmt"
 	"hash/crc32"
+	"iter"
 	"slices"
 	"strings"
 
@@ -68,8 +69,7 @@ func (t *Tables) newRow(n int) string {
 func (t *Tables) savePayloads(changes []overlay.Change) error {
 	kept := map[int64]bool{}
 	for _, c := range changes {
-		for m := range core.Refs(c.Key, c.New) {
-			p := m.Payload
+		for p := range payloadsOf(c.Key, c.New) {
 			if p.Data == nil {
 				kept[p.Offset] = true
 				continue
@@ -86,16 +86,29 @@ func (t *Tables) savePayloads(changes []overlay.Change) error {
 		}
 	}
 	for _, c := range changes {
-		for m := range core.Refs(c.Key, c.Old) {
-			if kept[m.Payload.Offset] {
+		for p := range payloadsOf(c.Key, c.Old) {
+			if kept[p.Offset] {
 				continue
 			}
-			if _, err := t.exec("DELETE FROM holdfast_payloads WHERE payload_id = ?", &m.Payload.Offset); err != nil {
+			if _, err := t.exec("DELETE FROM holdfast_payloads WHERE payload_id = ?", &p.Offset); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// payloadsOf yields the payloads and checkpoints of a record's messages.
+func payloadsOf(key string, record any) iter.Seq[*core.Payload] {
+	return func(yield func(*core.Payload) bool) {
+		for m := range core.Refs(key, record) {
+			for p := range m.Payloads {
+				if !yield(p) {
+					return
+				}
+			}
+		}
+	}
 }
 
 func (t *Tables) saveRecord(c overlay.Change) error {

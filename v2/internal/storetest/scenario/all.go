@@ -118,6 +118,14 @@ var storeScenarios = []Scenario{
 			return s.ReplacePayload(ctx, r["b"], []byte(`"migrated"`))
 		},
 	}},
+	{Name: "checkpoint", Setup: storetest.WithClaims, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			return s.SaveCheckpoint(ctx, r["a"], []byte(`{"done":1}`))
+		},
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			return s.SaveCheckpoint(ctx, r["a"], []byte(`{"done":2}`))
+		},
+	}},
 	{Name: "clear", Setup: storetest.WithClaims, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
 			return storetest.Second(s.Clear(ctx, "mail", queue.ClearOptions{}))

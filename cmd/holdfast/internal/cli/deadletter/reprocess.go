@@ -134,6 +134,7 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 			b.sess.Report(err)
 		case !seen[e.Ref()]:
 			e.Payload = nil
+			e.Checkpoint = nil
 			seen[e.Ref()] = true
 			entries = append(entries, e)
 		}

@@ -1,0 +1,32 @@
+-- Meta.Checkpoint is {Payload = name, Size = bytes}, so that tx.payload reads it
+-- like the payload of a message.
+
+function tx.checkpointOf(m)
+  return m.Meta and m.Meta.Checkpoint
+end
+
+-- removeContents removes the payload and the checkpoint of m.
+function tx.removeContents(m)
+  removePayload(m.Payload)
+  if tx.checkpointOf(m) then removePayload(m.Meta.Checkpoint.Payload) end
+end
+
+function tx.newCheckpoint(data)
+  local name = tx.newToken()
+  addPayload(name, data)
+  return {Payload = name, Size = #data}
+end
+
+function tx.saveCheckpoint(r, data)
+  local q, s = tx.claimed(r)
+  local old = tx.checkpointOf(s.Claimed)
+  if old and old.Size == #data and readPayload(old.Payload) == data then return end
+  if old then removePayload(old.Payload) end
+  local m = copyMessage(s.Claimed)
+  m.Meta = {}
+  for field, value in pairs(s.Claimed.Meta or NONE) do m.Meta[field] = value end
+  m.Meta.Checkpoint = tx.newCheckpoint(data)
+  -- The expiry of this attempt counts, whether it comes before or after.
+  m.Meta.UncountedExpiries = unreaped(m).Expiries
+  q:putSlot(r.ID, s, newSlot(s.Pending, m))
+end

@@ -1,0 +1,72 @@
+package core
+
+import (
+	"bytes"
+
+	"example.com/holdfast/queue"
+)
+
+// A checkpoint is stored like a second payload, outside its message's record.
+// Claims and lease extensions therefore rewrite only its location.
+
+func (tx *Tx) saveCheckpoint(r queue.Receipt, checkpoint []byte) error {
+	q, s, err := tx.claimed(r)
+	if err != nil {
+		return err
+	}
+	if old := s.Claimed.meta().Checkpoint; old != nil && old.Size == int64(len(checkpoint)) {
+		if data, damage := tx.payload(old); damage == "" && bytes.Equal(data, checkpoint) {
+			return nil
+		}
+	}
+	m := s.Claimed.edited(func(x *Meta) {
+		x.Checkpoint = newPayload(checkpoint)
+		// The expiry of this attempt counts, whether it comes before or after.
+		x.UncountedExpiries = unreaped(*s.Claimed).Expiries
+	})
+	q.putSlot(r.ID, s, Slot{s.Pending, m})
+	return nil
+}
+
+// contents returns copies of a message's payload and checkpoint. If one of them
+// is damaged, it is nil and damage says why. part is then its name.
+func (tx *Tx) contents(name, id string, m *Message) (payload, checkpoint []byte, part, damage string) {
+	payload, damage = tx.payloadOf(name, id, m.Payload)
+	if damage != "" {
+		return nil, nil, "payload", damage
+	}
+	if p := m.meta().Checkpoint; p != nil {
+		checkpoint, damage = tx.payloadOf(name, id, p)
+	}
+	if damage != "" {
+		return payload, nil, "checkpoint", damage
+	}
+	return payload, checkpoint, "", ""
+}
+
+// Payloads yields what an engine stores outside the record of m: its payload,
+// and its checkpoint if it has one.
+func (m *Message) Payloads(yield func(*Payload) bool) {
+	if !yield(m.Payload) {
+		return
+	}
+	if p := m.meta().Checkpoint; p != nil {
+		yield(p)
+	}
+}
+
+// mapPayloads replaces each of the Payloads of m, which must be a copy.
+func (m *Message) mapPayloads(replace func(*Payload) *Payload) {
+	m.Payload = replace(m.Payload)
+	if p := m.meta().Checkpoint; p != nil {
+		*m = *m.edited(func(x *Meta) { x.Checkpoint = replace(p) })
+	}
+}
+
+// contentBytes returns the size of the Payloads of m.
+func (m *Message) contentBytes() (n int64) {
+	for p := range m.Payloads {
+		n += p.Size
+	}
+	return n
+}

@@ -1,0 +1,65 @@
+// Package steplog defines the checkpoint that worker.Step and worker.Sleep write,
+// and that the command and the dashboard display:
+//
+//	{"steps":[
+//	  {"name":"upload","attempt":1,"at":1798249351000,"result":{"etag":"9a0"}},
+//	  {"name":"cool-off","attempt":1,"at":1798249351020,"until":1798252951020}
+//	]}
+//
+// Steps are listed in the order in which they finished. Times are Unix
+// milliseconds on the worker's clock, and are only displayed.
+package steplog
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+)
+
+// A Step is a finished step, or a sleep that has begun.
+type Step struct {
+	Name    string          `json:"name"`
+	Attempt uint64          `json:"attempt"`
+	At      int64           `json:"at"`               // when it finished, or the sleep began
+	Result  json.RawMessage `json:"result,omitempty"` // of a step; it may be null
+	Until   int64           `json:"until,omitempty"`  // planned end of a sleep
+}
+
+// IsSleep reports whether s records a sleep.
+func (s Step) IsSleep() bool { return len(s.Result) == 0 }
+
+type checkpoint struct {
+	Steps []Step `json:"steps"`
+}
+
+// ErrForeign is returned for a checkpoint in any other format.
+var ErrForeign = errors.New("the checkpoint is not a list of steps")
+
+// Decode returns the steps of a checkpoint, which may be empty.
+func Decode(data []byte) ([]Step, error) {
+	if len(data) == 0 {
+		return nil, nil
+	}
+	var c checkpoint
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields() // Encode would drop them
+	if decoder.Decode(&c) != nil || c.Steps == nil {
+		return nil, ErrForeign
+	}
+	for _, s := range c.Steps {
+		if s.Name == "" {
+			return nil, ErrForeign
+		}
+	}
+	return c.Steps, nil
+}
+
+// Encode returns the checkpoint for at least one step. It fails only if a result
+// is not valid JSON.
+func Encode(steps []Step) ([]byte, error) {
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(checkpoint{steps})
+	return bytes.TrimSpace(b.Bytes()), err
+}
