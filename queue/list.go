@@ -59,8 +59,12 @@ type Entry struct {
 	Namespace  string
 	FailedAt   time.Time
 
-	// Payload is set by Peek, Show, ShowFailed and LookupFailed.
+	// EndedAt is set on a finished message: one that is no longer live.
+	EndedAt time.Time
+
+	// These are set by Peek, Show, ShowFinished, ShowFailed and LookupFailed.
 	Payload []byte
+	History []Attempt // oldest first, including the running attempt
 
 	// Checkpoint is set with Payload, if the message has one.
 	Checkpoint []byte
@@ -80,15 +84,21 @@ func (e Entry) Failure() Failure { return Failure{e.Generation, e.Attempts, e.Fa
 // Ref returns the generation that e describes.
 func (e Entry) Ref() Ref { return Ref{e.Queue, e.ID, e.Generation} }
 
-// ListOptions configures List and ListFailed.
+// ListOptions configures List, ListFinished and ListFailed.
 type ListOptions struct {
 	After string // Next of the previous page. Empty: the first page
 	Limit int    // entries per page, at most 10,000. Zero: 100
 
-	// State and Key select messages. Empty: all. A filtered page may be short or
-	// empty although more follow, so continue until Page.Next is empty.
+	// State, Key and Kind select messages. Empty: all. A page examines at most
+	// 10,000 messages that do not match. It may therefore be short or empty
+	// although more follow, so continue until Page.Next is empty.
 	State State
 	Key   string
+	Kind  string
+
+	// Since and Until select the messages with Since ≤ EndedAt < Until. Only
+	// ListFinished accepts them. Zero: no bound.
+	Since, Until time.Time
 }
 
 // A Page is a part of a listing. Each page is its own snapshot; a message that

@@ -51,8 +51,8 @@ type Message struct {
 	// documentation for when a scheduled message becomes ready.
 	Priority int
 
-	// Retention is how long the [Outcome] is kept after the message has ended.
-	// Zero: as in the queue's [Settings].
+	// Retention is how long the message and its [Outcome] are kept after it has
+	// ended. Zero: as in the queue's [Settings].
 	Retention time.Duration
 
 	// Kind selects a handler. It is short text, like Key. Empty: none.

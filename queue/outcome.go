@@ -17,7 +17,7 @@ func (e Enqueued) Ref() Ref { return Ref{e.Queue, e.ID, e.Generation} }
 // Ref returns the generation that was claimed.
 func (r Receipt) Ref() Ref { return Ref{r.Queue, r.ID, r.Generation} }
 
-// States that only an [Outcome] has.
+// States of an [Outcome] that no live or failed message has.
 const (
 	Completed State = "completed" // acked
 	Cancelled State = "cancelled" // cancelled, cleared or replaced

@@ -10,8 +10,8 @@ import (
 // Claim enforces the limits by returning fewer messages or none, and WaitDue
 // sleeps while they allow none. Load ignores them but counts towards them.
 type Settings struct {
-	// Retention is how long an outcome is kept after its message has ended.
-	// Zero: not at all.
+	// Retention is how long a message is kept after it has ended, with its outcome,
+	// payload and history; see Store.ListFinished. Zero: not at all.
 	Retention time.Duration
 
 	// Concurrency limits the messages in processing, including those with an

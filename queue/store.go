@@ -110,7 +110,8 @@ type Store interface {
 	// MaxExpiries, fails under a free name.
 	//
 	// In further commits of bounded size, and for all queues, it fires due
-	// periodic messages, deletes expired outcomes and unique keys, and finishes
+	// periodic messages, deletes expired outcomes, retained messages and unique
+	// keys, and finishes
 	// interrupted work on flows.
 	//
 	// With ReapOptions.Receipt it ends that lease whatever its deadline. Errors:
@@ -147,8 +148,9 @@ type Store interface {
 	// Enqueue with a retention, or the message may end unknown before this call.
 	WaitOutcome(ctx context.Context, ref Ref) (Outcome, error)
 
-	// Children returns the outcomes of a live or failed parent's children in the
-	// order of [Flow.Children], whatever their retention. Errors: ErrNotFound.
+	// Children returns the outcomes of the children of a live, failed or retained
+	// parent in the order of [Flow.Children], whatever their own retention.
+	// Errors: ErrNotFound.
 	Children(ctx context.Context, parent Ref) ([]Outcome, error)
 
 	// SetPeriodic adds or replaces a periodic message and returns the time of its
@@ -183,7 +185,22 @@ type Store interface {
 	// payloads, or ErrNotFound. Entry.Blocker says why a pending one waits.
 	Show(ctx context.Context, queue, id string) ([]Entry, error)
 
-	// ListFailed returns a page of failed messages, sorted by failed name.
+	// ListFinished returns a page of the messages that have ended, newest first,
+	// of one queue or, if queue is empty, of all. It lists a failed message until
+	// that is reprocessed or purged, and any other for its retention. The state
+	// and the time range come from an index. Errors: *FieldError, ErrInvalid.
+	ListFinished(ctx context.Context, queue string, o ListOptions) (Page, error)
+
+	// ShowFinished returns a message that ListFinished lists, with its payload
+	// and history, or ErrNotFound. A ref without a generation selects the one that
+	// ended last. Outcome returns its result.
+	//
+	// A file store on a full disk retains only the outcome, so that draining frees
+	// space. Such an entry has a PayloadBytes of zero.
+	ShowFinished(ctx context.Context, ref Ref) (Entry, error)
+
+	// ListFailed returns a page of the index of failed names, sorted by name. To
+	// see what failed when, use ListFinished.
 	ListFailed(ctx context.Context, f FailedFilter, o ListOptions) (Page, error)
 
 	// ShowFailed returns the failed message with a queue and ID, and its payload,

@@ -90,7 +90,7 @@ func (e *engine) commit(v *view, batch []*call) {
 		e.begin(v, commit, now, reader)
 		v.tx.Dead = byHolderName(holders.Dead)
 		v.tx.Alive = byHolderName(holders.Alive)
-		v.tx.MaxCauseBytes = space.MaxCauseBytes()
+		v.tx.DiskFull = space.Full
 		space.Kind = e.apply(v, batch)
 		space.Collect = v.collect
 		v.collect = disk.CollectStep{}

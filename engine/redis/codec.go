@@ -31,6 +31,7 @@ var sparse = []reflect.Type{
 	reflect.TypeFor[core.Meta](), reflect.TypeFor[core.Settings](),
 	reflect.TypeFor[core.OutcomeNote](), reflect.TypeFor[core.UniqueNote](), reflect.TypeFor[core.ChildNote](),
 	reflect.TypeFor[core.FlowNote](),
+	reflect.TypeFor[core.Attempt](),
 }
 
 func encodeCall(c core.Call) string {
@@ -103,6 +104,7 @@ func encode(b []byte, v reflect.Value) []byte {
 var recordTypes = map[string]any{
 	"Slot": core.Slot{}, "Failed": core.Failed{}, "Queue": core.Queue{}, "Periodic": core.Periodic{}, "uint64": uint64(0),
 	"OutcomeNote": core.OutcomeNote{}, "UniqueNote": core.UniqueNote{}, "ChildNote": core.ChildNote{}, "FlowNote": core.FlowNote{},
+	"HistoryNote": core.HistoryNote{},
 }
 
 // decodeResult returns an operation's refusal, or stores its result.

@@ -16,7 +16,8 @@ var luaFiles embed.FS
 // fileOrder lists the files. Each may use the local names of those before it. The
 // files in brackets are the body of the function defineRest (see lua/tx.lua).
 const fileOrder = `tx record index tables keys slot schedule lease enqueue claim settle checkpoint
-	[ meta note failed reap remove outcome unique cancel flow limit pause periodic clock status blocker facts list check transfer ]
+	[ meta note failed reap remove outcome unique cancel flow limit pause periodic clock status blocker facts list
+	history retain finished check transfer ]
 	store_change store`
 
 var brackets = map[string]string{"[": "defineRest = function() defineRest = nil\n", "]": "end\n"}

@@ -119,7 +119,8 @@ func (s *Store) Update(ctx context.Context, changes ...queue.Change) ([]queue.Ap
 // MaxExpiries, fails under a free name.
 //
 // In further commits of bounded size, and for all queues, it fires due
-// periodic messages, deletes expired outcomes and unique keys, and finishes
+// periodic messages, deletes expired outcomes, retained messages and unique
+// keys, and finishes
 // interrupted work on flows.
 //
 // With ReapOptions.Receipt it ends that lease whatever its deadline. Errors:
@@ -170,8 +171,9 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 	return s.operations.WaitOutcome(ctx, ref)
 }
 
-// Children returns the outcomes of a live or failed parent's children in the
-// order of [queue.Flow.Children], whatever their retention. Errors: ErrNotFound.
+// Children returns the outcomes of the children of a live, failed or retained
+// parent in the order of [queue.Flow.Children], whatever their own retention.
+// Errors: ErrNotFound.
 func (s *Store) Children(ctx context.Context, parent queue.Ref) ([]queue.Outcome, error) {
 	return s.operations.Children(ctx, parent)
 }
@@ -224,7 +226,26 @@ func (s *Store) Show(ctx context.Context, queueName, id string) ([]queue.Entry, 
 	return s.operations.Show(ctx, queueName, id)
 }
 
-// ListFailed returns a page of failed messages, sorted by failed name.
+// ListFinished returns a page of the messages that have ended, newest first,
+// of one queue or, if queue is empty, of all. It lists a failed message until
+// that is reprocessed or purged, and any other for its retention. The state
+// and the time range come from an index. Errors: *FieldError, ErrInvalid.
+func (s *Store) ListFinished(ctx context.Context, queueName string, o queue.ListOptions) (queue.Page, error) {
+	return s.operations.ListFinished(ctx, queueName, o)
+}
+
+// ShowFinished returns a message that ListFinished lists, with its payload
+// and history, or ErrNotFound. A ref without a generation selects the one that
+// ended last. Outcome returns its result.
+//
+// A file store on a full disk retains only the outcome, so that draining frees
+// space. Such an entry has a PayloadBytes of zero.
+func (s *Store) ShowFinished(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
+	return s.operations.ShowFinished(ctx, ref)
+}
+
+// ListFailed returns a page of the index of failed names, sorted by name. To
+// see what failed when, use ListFinished.
 func (s *Store) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.ListOptions) (queue.Page, error) {
 	return s.operations.ListFailed(ctx, f, o)
 }

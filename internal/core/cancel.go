@@ -52,15 +52,18 @@ func (q *queueTx) finishIfCancelled(id string, s Slot) bool {
 	return marked
 }
 
-// dropChildren leaves the child notes of m to a sweep. That also cancels the
-// children if cancel is set, or if m ended before a cancellation reached it.
-func (q *queueTx) dropChildren(m *Message, cancel bool) {
+// dropChildren leaves the child notes of m to a sweep, which deletes them unless
+// m is kept. It also cancels the children if cancel is set, or if m ended before
+// a cancellation reached it.
+func (q *queueTx) dropChildren(m *Message, kept, cancel bool) {
 	if m.meta().Children == 0 {
 		return
 	}
-	marker := FlowNote{Generation: m.Generation, Expires: atOnce}
+	marker := FlowNote{Generation: m.Generation, Expires: atOnce, Retained: kept}
 	if cancel || q.tx.cancelPending(m) {
 		marker.State = queue.Cancelled
+	} else if kept {
+		return
 	}
 	q.putNote(flowName(m.Generation), marker)
 }
@@ -111,6 +114,10 @@ func (tx *Tx) cancelWithAncestors(ref queue.Ref) {
 // dropChild does one step for the marker that dropChildren stored under name.
 // The last step deletes the marker.
 func (q *queueTx) dropChild(name string, marker FlowNote) {
+	if marker.Retained {
+		q.cancelNextChild(name, marker)
+		return
+	}
 	children := q.names(noteTable, childPrefix+marker.Generation+":", 1)
 	if children == nil {
 		q.deleteNote(name)
@@ -121,6 +128,18 @@ func (q *queueTx) dropChild(name string, marker FlowNote) {
 	if marker.State == queue.Cancelled {
 		q.tx.cancelChild(child.ref())
 	}
+}
+
+// cancelNextChild is dropChild for a retained parent.
+func (q *queueTx) cancelNextChild(name string, marker FlowNote) {
+	child := q.child(marker.Generation, int(marker.Next))
+	if child.ID == "" {
+		q.deleteNote(name)
+		return
+	}
+	marker.Next++
+	q.putNote(name, marker)
+	q.tx.cancelChild(child.ref())
 }
 
 // cancelChild cancels a live child. A child that has failed or is being removed

@@ -10,7 +10,7 @@ import (
 // Messages yields every stored message in the order of its record key, including
 // those that a removal hides. The loop body must not write.
 func (tx *Tx) Messages(yield func(Ref) bool) {
-	for _, table := range []string{failedTable + " ", slotTable + " "} {
+	for _, table := range []string{failedTable + " ", noteTable + " ", slotTable + " "} {
 		for key, record := range tx.scan(table, end(table)) {
 			for ref := range Refs(key, record) {
 				if !yield(ref) {
@@ -23,7 +23,10 @@ func (tx *Tx) Messages(yield func(Ref) bool) {
 
 // Hidden reports whether an unfinished removal is going to delete m. Its
 // payload will not be read again.
-func (tx *Tx) Hidden(m Ref) bool { return tx.queue(m.Queue).hides(m.State) }
+func (tx *Tx) Hidden(m Ref) bool {
+	q := tx.queue(m.Queue)
+	return q.hides(m.State) || q.Removal == deleteQueue
+}
 
 // Check reads every record and returns ErrInconsistent if the indexes, counts
 // or counters do not match the messages.
@@ -69,6 +72,9 @@ func (tx *Tx) Check() error {
 			if r.expiry() != 0 {
 				balance[name] += hash(timeKey(expiryIndex, r.expiry(), name, rest), rest)
 			}
+			if ended, recent := tx.queue(name).finishedKeys(r); ended != "" {
+				balance[name] += hash(ended, rest) + hash(recent, rest)
+			}
 			if tx.queue(name).needsParent(rest) {
 				balance[name] -= hash(rest, "")
 			}
@@ -83,6 +89,8 @@ func (tx *Tx) Check() error {
 			switch table, _, _ := strings.Cut(key, " "); table {
 			case delayIndex, expiryIndex, planIndex, tickIndex:
 				name = queueOf(indexEntry{key: key})
+			case recentIndex:
+				name = queueOfFinished(key)
 			}
 			if !strings.HasPrefix(key, importTable) {
 				balance[name] -= hash(key, r)
@@ -97,13 +105,15 @@ func (tx *Tx) Check() error {
 			if m.Seq >= tx.queue(m.Queue).Next || m.Lease != nil && m.Lease.Fence > fence {
 				return inconsistent("%s/%s has a sequence number or fence that was never issued", m.Queue, m.ID)
 			}
-			abortIf(tx.queue(m.Queue).checkMeta(m))
 			for i := range m.meta().Children {
 				if name := childName(m.Generation, i); tx.queue(m.Queue).Removal != deleteQueue {
 					balance[m.Queue] += hash(name, "")
 				}
 			}
-			countsOf(m.Queue).add(m.Message, 1)
+			if !m.Retained() {
+				abortIf(tx.queue(m.Queue).checkMeta(m))
+				countsOf(m.Queue).add(m.Message, 1)
+			}
 		}
 	}
 	for name, difference := range balance {
@@ -143,7 +153,8 @@ func (q *queueTx) needsParent(name string) bool {
 		return false
 	}
 	parent, _, _ := strings.Cut(rest, ":")
-	return storedNote[FlowNote](q, flowName(parent)) == FlowNote{}
+	marker := storedNote[FlowNote](q, flowName(parent))
+	return marker == FlowNote{} || marker.Retained
 }
 
 // checkNote checks that a note that never expires refers to a stored message.
@@ -154,6 +165,10 @@ func (q *queueTx) checkNote(name string, note Note) error {
 	switch n := note.(type) {
 	case OutcomeNote:
 		q.tx.failedOf(n)
+	case HistoryNote:
+		if q.Removal != deleteQueue && !q.stores(n.ID, strings.TrimPrefix(name, historyPrefix)) {
+			return inconsistent("%s/%s has a history, but no message", q.name, n.ID)
+		}
 	case UniqueNote:
 		m := q.findStored(n.ID, n.Generation)
 		if !m.needsUnique(strings.TrimPrefix(name, uniquePrefix)) || m.State == queue.Failed && !m.meta().isRoot() {

@@ -56,6 +56,10 @@ func TestCheckFindsInconsistencies(t *testing.T) {
 		},
 	}
 	for key, record := range f.tables.tree.Scan {
+		if _, ok := record.(HistoryNote); ok {
+			faults["stray "+key] = func(q *queueTx) { q.putNote(historyName("gone"), record.(Note)) }
+			continue // a full disk leaves a message without one
+		}
 		faults["missing "+key] = func(q *queueTx) {
 			q.tx.write(key, record, nil)
 			clear(q.tx.queues)

@@ -2,10 +2,12 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"time"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -142,6 +144,7 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 		if cause == "" && (m.Lease.Deadline != 0 || m.Lease.Holder != "") {
 			return out, messageLeased(name, id, m.Attempts, m.Lease)
 		}
+		q.recordAttempt(id, m, reaped, reapErrors[cmp.Or(cause, diag.ByOperator)])
 	case q.keyLeased(m.Key):
 		return out, keyBusy(name, id, m.Key)
 	}

@@ -19,6 +19,7 @@ func (tx *Tx) fail(r queue.Receipt, o queue.FailOptions) (string, error) {
 	}
 	m := *s.Claimed
 	m.LastError = cmp.Or(tx.cause(o.Cause), m.LastError)
+	q.recordAttempt(r.ID, s.Claimed, string(queue.Failed), o.Cause)
 	q.finish(r.ID, s, s.Claimed, &q.Counters.Failed, q.addFailed(name, r.ID, m, tx.Now.Millis()))
 	return name, nil
 }
@@ -166,9 +167,10 @@ func (q *queueTx) endFailed(namespace, name string, f Failed, n OutcomeNote) {
 	n.ID = f.ID
 	n.Generation = m.Generation
 	q.removeFailed(namespace, name, f, &q.Counters.Purged)
-	q.replaceFailure(f, q.retained(m, n))
+	retained := q.retained(m, n)
+	q.replaceFailure(f, retained)
 	q.releaseUnique(f.ID, m)
-	q.dropChildren(m, n.State == queue.Cancelled)
+	q.leave(m, retained.Message != nil, n.State == queue.Cancelled)
 	q.childPurged(m, n)
 }
 

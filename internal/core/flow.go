@@ -118,11 +118,13 @@ func (q *queueTx) updateParent(child *Message, n OutcomeNote, edit func(*Meta)) 
 		return nil, failure
 	}
 	pq := q.tx.queue(ref.Queue)
+	if pq.child(ref.Generation, child.Meta.Position).ID != "" { // a retained parent has notes too
+		pq.putNote(childName(ref.Generation, child.Meta.Position), n.asChild(q.name))
+	}
 	parent, failure = pq.find(ref.ID, ref.Generation)
 	if parent == nil {
 		return nil, failure
 	}
-	pq.putNote(childName(ref.Generation, child.Meta.Position), n.asChild(q.name))
 	parent = parent.edited(edit)
 	if failure.FailedName != "" {
 		old := q.tx.failedOf(failure)
@@ -194,6 +196,9 @@ type childrenPage struct {
 func (tx *Tx) children(ref queue.Ref, from int) (page childrenPage, err error) {
 	q := tx.queue(ref.Queue)
 	parent, _ := q.find(ref.ID, ref.Generation)
+	if parent == nil {
+		parent = q.findRetained(ref.ID, ref.Generation)
+	}
 	if parent == nil {
 		return page, notFound(ref.Queue, ref.ID)
 	}

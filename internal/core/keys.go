@@ -46,6 +46,8 @@ const (
 
 	// The value of these is NAME.
 	expiryIndex = "expiry" // TIME QUEUE NAME: notes that expire
+	endedIndex  = "ended"  // QUEUE STATE RANK(TIME) RANK(SEQ): outcomes, newest first
+	recentIndex = "recent" // STATE RANK(TIME) RANK(SEQ) QUEUE: the same across queues
 	tickIndex   = "tick"   // TIME QUEUE NAME: periodic messages, by Next
 	planIndex   = "plan"   // TIME QUEUE NAME: periodic messages, by PlannedAt
 )

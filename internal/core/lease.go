@@ -20,11 +20,12 @@ type Lease struct {
 	Label        string `json:"label,omitzero"`
 	Progress     string `json:"progress,omitzero"` // JSON text
 	Fence        uint64 `json:"fence"`
+	ClaimedAt    int64  `json:"since,omitzero"`
 }
 
 func (tx *Tx) newLease(o queue.LoadOptions) *Lease {
 	fence := tx.Fence()
-	l := Lease{Label: o.Label, Fence: increment(fence, "the fence")}
+	l := Lease{Label: o.Label, Fence: increment(fence, "the fence"), ClaimedAt: tx.Now.Millis()}
 	set(tx, fenceKey, fence, l.Fence)
 	if !o.WithoutHolder {
 		var err error

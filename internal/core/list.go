@@ -52,13 +52,16 @@ func (tx *Tx) failedEntry(namespace, name string, f Failed) queue.Entry {
 	e.Namespace = namespace
 	e.FailedName = name
 	e.FailedAt = time.UnixMilli(f.FailedAt)
+	e.EndedAt = e.FailedAt
 	return e
 }
 
-// withPayload adds m's payload and checkpoint to e, or reports damage in LastError.
+// withPayload adds m's payload, checkpoint and history to e, or reports damage in
+// LastError.
 func (tx *Tx) withPayload(e queue.Entry, m *Message) queue.Entry {
 	var part, damage string
 	e.Payload, e.Checkpoint, part, damage = tx.contents(e.Queue, e.ID, m)
+	e.History = tx.queue(e.Queue).history(m)
 	if damage != "" {
 		e.LastError = "damaged " + part + ": " + damage
 	}
@@ -105,13 +108,14 @@ func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
 		batch := tx.oldest(prefixes, from, o.Limit+1)
 		for _, e := range batch {
 			_, m := q.resolve(e)
-			match := !q.hides(m.State) && (o.State == "" || tx.stateOf(m) == o.State)
+			entry := tx.entry(name, e.id, m)
+			match := !q.hides(m.State) && matches(o, entry)
 			switch {
 			case match && len(page.Entries) == o.Limit, skipped == rules.MaxClaim:
 				page.Next = strconv.FormatUint(from-1, 10)
 				return page
 			case match:
-				page.Entries = append(page.Entries, tx.entry(name, e.id, m))
+				page.Entries = append(page.Entries, entry)
 			default:
 				skipped++
 			}
@@ -121,6 +125,17 @@ func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
 			return page
 		}
 	}
+}
+
+// matches reports whether the filters of o select e.
+func matches(o queue.ListOptions, e queue.Entry) bool {
+	switch {
+	case o.State != "" && e.State != o.State:
+		return false
+	case o.Key != "" && e.Key != o.Key:
+		return false
+	}
+	return o.Kind == "" || e.Kind == o.Kind
 }
 
 // listRanges returns the index prefixes that contain the messages o selects.
@@ -156,15 +171,16 @@ func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.P
 		if !ok {
 			_, _, f = tx.resolveFailed(key)
 		}
-		match := !tx.queue(f.Queue).hides(queue.Failed) && (o.Key == "" || f.Message.Key == o.Key)
+		namespace, name, _ := strings.Cut(strings.Clone(key[len(table):]), " ")
+		entry := tx.failedEntry(namespace, name, f)
+		match := !tx.queue(f.Queue).hides(queue.Failed) && matches(o, entry)
 		if match && len(page.Entries) == o.Limit || skipped == rules.MaxClaim {
 			page.Next = last
 			break
 		}
 		last = strings.Clone(key[len(p):])
 		if match {
-			namespace, name, _ := strings.Cut(p[len(table):]+last, " ")
-			page.Entries = append(page.Entries, tx.failedEntry(namespace, name, f))
+			page.Entries = append(page.Entries, entry)
 		} else {
 			skipped++
 		}

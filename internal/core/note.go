@@ -3,15 +3,17 @@ package core
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
 // A Note is a record of the note table: something that a queue remembers about a
-// generation outside its slot. It is one of the five types below. They share a
-// table because one index and one sweep expire them all.
+// generation outside its slot. The types share a table because one index and
+// one sweep expire them all.
 type Note interface {
 	// expiry returns the time from which a sweep may delete the note, or 0.
 	expiry() int64
@@ -29,6 +31,8 @@ type OutcomeNote struct {
 	Namespace  string      `json:"namespace,omitzero"` // of the failed record
 	FailedName string      `json:"failed,omitzero"`    // empty once that is gone
 	Expires    int64       `json:"expires,omitzero"`   // 0 while there is a failed record
+	Seq        uint64      `json:"seq,omitzero"`
+	Message    *Message    `json:"message,omitzero"` // see retain.go
 }
 
 // A UniqueNote names the owner of a unique key.
@@ -60,6 +64,11 @@ type FlowNote struct {
 	Generation string      `json:"gen,omitzero"`   // of the parent
 	State      queue.State `json:"state,omitzero"` // queue.Cancelled: cancel the children too
 	Expires    int64       `json:"expires,omitzero"`
+
+	// Retained makes the sweep cancel the children from the position Next on, and
+	// leave their notes to the retained parent.
+	Retained bool  `json:"retained,omitzero"`
+	Next     int64 `json:"next,omitzero"`
 }
 
 // A RemovalNote marks a queue whose removal is unfinished. It expires at once,
@@ -76,18 +85,20 @@ func (n RemovalNote) expiry() int64 { return n.Expires }
 
 // The start of a note's name determines its type.
 const (
-	lastPrefix   = "last:"
-	pastPrefix   = "past:"
-	uniquePrefix = "unique:"
-	childPrefix  = "child:"
-	flowPrefix   = "flow:"
-	removalName  = "removal"
+	lastPrefix    = "last:"
+	pastPrefix    = "past:"
+	uniquePrefix  = "unique:"
+	childPrefix   = "child:"
+	flowPrefix    = "flow:"
+	historyPrefix = "history:"
+	removalName   = "removal"
 )
 
-func lastName(id string) string         { return lastPrefix + id }
-func pastName(generation string) string { return pastPrefix + generation }
-func uniqueName(digest string) string   { return uniquePrefix + digest }
-func flowName(parent string) string     { return flowPrefix + parent }
+func lastName(id string) string            { return lastPrefix + id }
+func pastName(generation string) string    { return pastPrefix + generation }
+func uniqueName(digest string) string      { return uniquePrefix + digest }
+func flowName(parent string) string        { return flowPrefix + parent }
+func historyName(generation string) string { return historyPrefix + generation }
 
 func childName(parent string, position int) string {
 	return fmt.Sprintf("%s%s:%04d", childPrefix, parent, position)
@@ -97,17 +108,31 @@ func childName(parent string, position int) string {
 func decodeNote(name string, unmarshal func(any) error) (any, error) {
 	switch {
 	case strings.HasPrefix(name, lastPrefix), strings.HasPrefix(name, pastPrefix):
-		return decode(unmarshal, func(n OutcomeNote) bool { return n.ID != "" && n.Expires >= 0 })
+		return decode(unmarshal, OutcomeNote.valid)
+	case strings.HasPrefix(name, historyPrefix):
+		return decode(unmarshal, HistoryNote.valid)
 	case strings.HasPrefix(name, uniquePrefix):
 		return decode(unmarshal, func(n UniqueNote) bool { return n.ID != "" && n.Expires >= 0 })
 	case strings.HasPrefix(name, childPrefix):
 		return decode(unmarshal, func(n ChildNote) bool { return n.ID != "" })
 	case strings.HasPrefix(name, flowPrefix):
-		return decode(unmarshal, func(n FlowNote) bool { return n.Expires > 0 })
+		return decode(unmarshal, func(n FlowNote) bool { return n.Expires > 0 && n.Next >= 0 })
 	case name == removalName:
 		return decode(unmarshal, func(n RemovalNote) bool { return n.Expires > 0 })
 	}
 	return nil, errors.New("unknown kind of note")
+}
+
+func (n OutcomeNote) valid() bool {
+	if m := n.Message; m != nil {
+		if m.Generation != n.Generation || m.State != n.State || m.Lease != nil || n.Expires == 0 || !m.validFields() {
+			return false
+		}
+		if m.State == queue.Failed || !slices.Contains(validate.FinishedStates, m.State) {
+			return false
+		}
+	}
+	return n.ID != "" && n.Expires >= 0
 }
 
 // atOnce is a time that has passed.
@@ -164,18 +189,24 @@ func storedNote[T Note](q *queueTx, name string) T {
 // currentNote returns a note that has not expired. It is zero if there is none.
 func currentNote[T Note](q *queueTx, name string) (T, bool) {
 	n, ok := get[T](q.tx, noteKey(q.name, name))
-	if !ok || n.expiry() != 0 && n.expiry() <= q.tx.Now.Millis() {
+	if !ok || q.tx.expired(n) {
 		var none T
 		return none, false
 	}
 	return n, true
 }
 
+func (tx *Tx) expired(n Note) bool { return n.expiry() != 0 && n.expiry() <= tx.Now.Millis() }
+
 // putNote stores a note, or deletes it if n is nil.
 func (q *queueTx) putNote(name string, n Note) {
 	old := storedNote[Note](q, name)
 	set(q.tx, noteKey(q.name, name), old, n)
 	q.tx.moveEntry(q.expiryKey(name, old), q.expiryKey(name, n), name)
+	oldEnded, oldRecent := q.finishedKeys(old)
+	ended, recent := q.finishedKeys(n)
+	q.tx.moveEntry(oldEnded, ended, name)
+	q.tx.moveEntry(oldRecent, recent, name)
 	if n != nil {
 		q.Extended = true
 	}
@@ -224,7 +255,7 @@ func (tx *Tx) sweep() (done bool) {
 		case FlowNote:
 			q.dropChild(name, note)
 		default:
-			q.deleteNote(name)
+			q.dropNote(name)
 		}
 	}
 	return false

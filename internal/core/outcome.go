@@ -27,32 +27,50 @@ func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64, n Outco
 	n.ID = id
 	n.Generation = m.Generation
 	n.EndedAt = q.tx.Now.Millis()
-	q.recordOutcome(m, n)
+	kept := q.recordOutcome(m, n)
 	switch {
 	case n.State == queue.Completed:
 		q.startUniqueWindow(id, m)
 	case n.State != queue.Failed || !m.meta().isRoot(): // repeating a failed flow would repeat its children
 		q.releaseUnique(id, m)
 	}
-	if n.State != queue.Failed { // a failed parent may be reprocessed
-		q.dropChildren(m, n.Error == byCancel)
+	if kept && (n.State == queue.Completed || n.State == queue.Cancelled && m.leased()) {
+		q.recordAttempt(id, m, string(n.State), "")
+	}
+	if n.State != queue.Failed { // a failed message may be reprocessed
+		q.leave(m, kept, n.Error == byCancel)
 	}
 	q.childEnded(m, n)
 }
 
-// recordOutcome makes n the last outcome of its ID. Even if n is not retained,
-// an earlier outcome must stop being the last.
-func (q *queueTx) recordOutcome(m *Message, n OutcomeNote) {
+// leave handles the notes of a message that has ended for good. kept says whether
+// its outcome retains it, and cancel whether to cancel its children.
+func (q *queueTx) leave(m *Message, kept, cancel bool) {
+	if !kept {
+		q.discard(m)
+	}
+	q.dropChildren(m, kept, cancel)
+}
+
+// recordOutcome makes n the last outcome of its ID, and reports whether that
+// retains m. Even if n is not retained, an earlier outcome must stop being the
+// last.
+func (q *queueTx) recordOutcome(m *Message, n OutcomeNote) (kept bool) {
 	name := lastName(n.ID)
 	if earlier, ok := currentNote[OutcomeNote](q, name); ok {
+		q.deleteNote(name) // first, because both notes have the same index keys
 		q.putNote(pastName(earlier.Generation), earlier)
+	} else {
+		q.dropNote(name)
 	}
 	if n.State == queue.Failed {
 		n.Error = "" // the failed record has it
+		n.Seq = m.Seq
 	} else {
 		n = q.retained(m, n)
 	}
 	q.putOutcome(name, n)
+	return n.Message != nil
 }
 
 // putOutcome stores an outcome, or deletes it if n is zero.
@@ -64,7 +82,8 @@ func (q *queueTx) putOutcome(name string, n OutcomeNote) {
 	}
 }
 
-// retained returns n with its expiry time, or zero if that has passed.
+// retained returns n with its expiry time and, unless it was purged, its message.
+// It returns zero if that time has passed.
 func (q *queueTx) retained(m *Message, n OutcomeNote) OutcomeNote {
 	retention := cmp.Or(m.meta().Retention, q.Settings.Retention)
 	if m.meta().Awaited {
@@ -73,6 +92,10 @@ func (q *queueTx) retained(m *Message, n OutcomeNote) OutcomeNote {
 	n.Expires = n.EndedAt + retention
 	if retention == 0 || n.Expires <= q.tx.Now.Millis() || q.Removal == deleteQueue {
 		return OutcomeNote{}
+	}
+	n.Seq = m.Seq
+	if n.State != queue.Failed {
+		n.Message = q.keep(m, n.State)
 	}
 	return n
 }

@@ -100,6 +100,7 @@ func (q *queueTx) expire(id string, s Slot, cause string, maxExpiries uint64) qu
 	if out.Cancelled {
 		return out
 	}
+	q.recordAttempt(id, s.Claimed, reaped, reapErrors[cause])
 	if !rules.TooManyExpiries(m.Expiries, out.UncountedExpiries, maxExpiries) {
 		q.putSlot(id, s, Slot{s.Pending, &m})
 		return out

@@ -193,7 +193,7 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 	case createdKey:
 		return decode(unmarshal, func(at int64) bool { return at > 0 })
 	case copyKey, importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex,
-		priorityIndex, unhandledIndex, delayIndex, expiryIndex, tickIndex, planIndex:
+		priorityIndex, unhandledIndex, delayIndex, expiryIndex, endedIndex, recentIndex, tickIndex, planIndex:
 		return decode(unmarshal, func(name string) bool { return name != "" })
 	}
 	return nil, errors.New("unknown table")
@@ -253,7 +253,9 @@ func (p *Payload) valid() bool {
 }
 
 // valid checks a message of a failed record if failed is set, or else of a slot.
-func (m *Message) valid(failed bool) bool {
+func (m *Message) valid(failed bool) bool { return m.validFields() && m.validState(failed) }
+
+func (m *Message) validFields() bool {
 	switch {
 	case m.Generation == "" || m.Payload == nil || !m.Payload.valid():
 		return false
@@ -262,7 +264,7 @@ func (m *Message) valid(failed bool) bool {
 	case m.DelayedAt < 0 || m.DelayedAt > m.NotBefore:
 		return false
 	}
-	return m.validAttempts() && m.validState(failed)
+	return m.validAttempts()
 }
 
 func (m *Message) validAttempts() bool {
@@ -295,11 +297,14 @@ func (m *Message) validState(failed bool) bool {
 
 // Ref identifies a stored message.
 type Ref struct {
-	Record    string // key of its slot or failed record
+	Record    string // key of its slot, failed record or outcome
 	Queue, ID string
 	FailedAt  int64
 	*Message
 }
+
+// Retained reports whether the message has ended for good.
+func (m Ref) Retained() bool { return !m.State.Live() && m.State != queue.Failed }
 
 // Refs yields the messages of a record. Most tables have none.
 func Refs(key string, record any) iter.Seq[Ref] {
@@ -310,6 +315,11 @@ func Refs(key string, record any) iter.Seq[Ref] {
 			r.messages(func(m *Message) bool { return yield(Ref{key, name, id, 0, m}) })
 		case Failed:
 			yield(Ref{key, r.Queue, r.ID, r.FailedAt, r.Message})
+		case OutcomeNote:
+			if r.Message != nil {
+				name, _ := splitKey(key)
+				yield(Ref{key, name, r.ID, 0, r.Message})
+			}
 		}
 	}
 }

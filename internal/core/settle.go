@@ -75,6 +75,7 @@ func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
 	if q.finishIfCancelled(id, s) {
 		return
 	}
+	q.recordAttempt(id, s.Claimed, releaseEnding(o), "")
 	m := unreaped(*s.Claimed)
 	m.Returned = released
 	m.Lease = nil
@@ -113,9 +114,11 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 	m := unreaped(*s.Claimed)
 	m.LastError = cmp.Or(tx.cause(o.Cause), m.LastError)
 	if m.failures() >= o.MaxFailures {
+		q.recordAttempt(r.ID, s.Claimed, string(queue.Failed), o.Cause)
 		out.FailedName = q.giveUp(r.ID, s, m)
 		return out, nil
 	}
+	q.recordAttempt(r.ID, s.Claimed, retried, o.Cause)
 	m.Returned = retried
 	m.Lease = nil
 	tx.trackUnhandled(&m)

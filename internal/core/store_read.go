@@ -40,6 +40,21 @@ func checkLimit(limit int) error {
 
 const defaultPage = 100
 
+func checkFilter(o queue.ListOptions) error {
+	return cmp.Or(rules.CheckText("key", o.Key), validate.Kind(o.Kind))
+}
+
+func checkNoTimeRange(o queue.ListOptions) error {
+	const reason = "applies only to a listing of finished messages"
+	switch {
+	case !o.Since.IsZero():
+		return invalidField("Since", reason)
+	case !o.Until.IsZero():
+		return invalidField("Until", reason)
+	}
+	return nil
+}
+
 // Cursor implements queue.Store.
 func (s *Client) Cursor(ctx context.Context, name string) (string, error) {
 	return read(ctx, s, rules.CheckQueue(name), call("cursor", name), func(tx *Tx) (string, error) {
@@ -67,7 +82,7 @@ func (s *Client) Show(ctx context.Context, name, id string) ([]queue.Entry, erro
 // List implements queue.Store.
 func (s *Client) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
 	if o.State != "" && stateIndexes[o.State] == nil {
-		return queue.Page{}, fmt.Errorf("state %q must be ready, scheduled, blocked or processing (failed messages are listed separately): %w", o.State, queue.ErrInvalid)
+		return queue.Page{}, fmt.Errorf("state %q must be ready, scheduled, blocked or processing (finished messages are listed separately): %w", o.State, queue.ErrInvalid)
 	}
 	var from uint64
 	if o.After != "" {
@@ -78,7 +93,7 @@ func (s *Client) List(ctx context.Context, name string, o queue.ListOptions) (qu
 		from = last + 1
 	}
 	o.Limit = cmp.Or(o.Limit, defaultPage)
-	err := cmp.Or(rules.CheckQueue(name), checkLimit(o.Limit), rules.CheckText("key", o.Key))
+	err := cmp.Or(rules.CheckQueue(name), checkLimit(o.Limit), checkFilter(o), checkNoTimeRange(o))
 	return read(ctx, s, err, call("list", name, from, o), func(tx *Tx) (queue.Page, error) {
 		return tx.list(name, from, o), nil
 	})
@@ -90,7 +105,7 @@ func (s *Client) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.L
 		return queue.Page{}, fmt.Errorf("state %q does not apply to failed messages: %w", o.State, queue.ErrInvalid)
 	}
 	o.Limit = cmp.Or(o.Limit, defaultPage)
-	err := cmp.Or(checkLimit(o.Limit), rules.CheckNamespace(f.Namespace), rules.CheckText("key", o.Key), checkFailedCursor(f, o.After))
+	err := cmp.Or(checkLimit(o.Limit), rules.CheckNamespace(f.Namespace), checkFilter(o), checkNoTimeRange(o), checkFailedCursor(f, o.After))
 	if f.Queue != "" {
 		err = cmp.Or(err, rules.CheckQueue(f.Queue))
 	}

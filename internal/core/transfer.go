@@ -35,6 +35,8 @@ func inlineBytes(record any) int {
 		return len(r.Result) + len(r.Error)
 	case ChildNote:
 		return len(r.Result) + len(r.Error)
+	case HistoryNote:
+		return textBytes(*r.Attempts)
 	case Periodic:
 		return len(r.Payload)
 	}
@@ -251,6 +253,9 @@ func EditMessages(record any, edit func(*Message)) any {
 	case Failed:
 		r.Message = edited(r.Message)
 		return r
+	case OutcomeNote:
+		r.Message = edited(r.Message)
+		return r
 	}
 	return record
 }
@@ -274,7 +279,7 @@ func Portable(record any) any {
 		if reflect.ValueOf(*m.meta()).IsZero() { // not every engine can tell it from none
 			m.Meta = nil
 		}
-		if m.State != queue.Failed {
+		if m.State.Live() {
 			m.State = queue.Ready
 		}
 	})

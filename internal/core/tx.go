@@ -52,8 +52,9 @@ type Tx struct {
 	// Unconfirmed is set if the base revision may not be durable.
 	Unconfirmed bool
 
-	// MaxCauseBytes, unless zero, shortens the causes of retries and failures.
-	MaxCauseBytes int
+	// DiskFull keeps settlements small: they shorten their causes, record no
+	// attempts and retain only outcomes.
+	DiskFull bool
 
 	// ReadPayload reads a payload that has no Data. A non-empty damage says why
 	// it can never be delivered; an error says that it cannot be read now.
@@ -256,12 +257,15 @@ func (tx *Tx) oldest(prefixes []string, from uint64, limit int) (list []indexEnt
 	return list[:min(limit, len(list))]
 }
 
-// cause applies MaxCauseBytes without splitting a character.
+// fullDiskCauseBytes keeps long error texts from using up an engine's reserve.
+const fullDiskCauseBytes = 64
+
+// cause returns the text to store for the cause of a retry or failure.
 func (tx *Tx) cause(text string) string {
-	if tx.MaxCauseBytes == 0 || len(text) <= tx.MaxCauseBytes {
-		return text
+	if tx.DiskFull {
+		return cutText(text, fullDiskCauseBytes)
 	}
-	return strings.ToValidUTF8(text[:tx.MaxCauseBytes], "")
+	return text
 }
 
 // increment returns n+1, and aborts if that would exceed MaxNumber.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -198,7 +199,7 @@ func (p *program) administer() {
 }
 
 func (p *program) read() {
-	page := queue.ListOptions{Limit: 1 + p.IntN(4), Key: pick(p, "", p.key())}
+	page := queue.ListOptions{Limit: 1 + p.IntN(4), Key: pick(p, "", p.key()), Kind: pick(p, "", "", p.template().Kind)}
 	if p.large {
 		page.Limit *= 70
 	}
@@ -212,6 +213,8 @@ func (p *program) read() {
 		p.call("LookupFailed", p.failedName(), queue.FailedFilter{Namespace: p.namespace()})
 	case 3:
 		p.call("Cursor", name)
+		p.call("ShowFinished", p.ref())
+		p.listFinished(pick(p, "", name), page)
 	case 4:
 		p.call("Status", queue.StatusOptions{Queues: p.queues()})
 	case 5:
@@ -248,6 +251,16 @@ func (p *program) read() {
 func (p *program) list(name string, o queue.ListOptions) {
 	for more := true; more; more = o.After != "" {
 		page, _ := p.call("List", name, o)
+		o.After = page.(queue.Page).Next
+	}
+}
+
+func (p *program) listFinished(name string, o queue.ListOptions) {
+	o.State = pick(p, "", pick(p, validate.FinishedStates...))
+	o.Since = pick(p, time.Time{}, p.clock.Now().Add(-2*time.Minute))
+	o.Until = pick(p, time.Time{}, p.clock.Now())
+	for more := true; more; more = o.After != "" {
+		page, _ := p.call("ListFinished", name, o)
 		o.After = page.(queue.Page).Next
 	}
 }

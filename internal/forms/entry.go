@@ -12,7 +12,7 @@ type Entry struct {
 	Queue        string     `json:"queue"`
 	ID           string     `json:"id"`
 	Generation   string     `json:"generation"`
-	State        string     `json:"state" enum:"State" doc:"ready, scheduled, blocked, processing or failed"`
+	State        string     `json:"state" enum:"State" doc:"ready, scheduled, blocked, processing, failed, completed, cancelled or expired"`
 	Seq          uint64     `json:"seq" doc:"its position in enqueue order"`
 	EnqueuedAt   *time.Time `json:"enqueued_at"`
 	NotBefore    *time.Time `json:"not_before"`
@@ -49,6 +49,19 @@ type Entry struct {
 	FailedName string     `json:"failed_name,omitempty"`
 	Namespace  string     `json:"namespace,omitempty"`
 	FailedAt   *time.Time `json:"failed_at,omitempty"`
+
+	EndedAt *time.Time `json:"ended_at,omitempty" doc:"set on a finished message, including a failed one"`
+	History []Attempt  `json:"history,omitempty" doc:"up to 16 ended attempts, oldest first, and the running one; not set in listings"`
+}
+
+// An Attempt is the JSON form of queue.Attempt.
+type Attempt struct {
+	Number     uint64    `json:"number" doc:"a gap shows that attempts were dropped"`
+	StartedAt  time.Time `json:"started_at"`
+	DurationMS int64     `json:"duration_ms" doc:"0 while it runs"`
+	Worker     string    `json:"worker,omitempty" doc:"the label that the worker gave in its claim"`
+	Ended      string    `json:"ended,omitempty" enum:"AttemptEnd" doc:"completed, retried, failed, cancelled, reaped, released, snoozed or unhandled; omitted while it runs"`
+	Error      string    `json:"error,omitempty" doc:"the cause of a retry, failure or reap, truncated to 256 bytes"`
 }
 
 // A Blocker is the JSON form of queue.Blocker.
@@ -71,6 +84,10 @@ func EntryOf(e queue.Entry) Entry {
 		Checkpoint: e.Checkpoint, Steps: StepsOf(e.Checkpoint), UncountedExpiries: e.UncountedExpiries,
 		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: e.Returned,
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),
+	}
+	l.EndedAt = OrNull(e.EndedAt)
+	for _, a := range e.History {
+		l.History = append(l.History, Attempt{a.Number, a.StartedAt.UTC(), a.Duration.Milliseconds(), a.Worker, a.Ended, a.Error})
 	}
 	if e.Receipt.Store != "" {
 		l.Receipt = e.Receipt.String()

@@ -13,6 +13,10 @@ const (
 	MaxErrorBytes  = 1024 // a longer last error is truncated
 	MaxCursorBytes = 1024 // a longer cursor is refused
 
+	MaxHistory           = 16      // ended attempts of a message
+	MaxHistoryBytes      = 2 << 10 // their workers and errors
+	MaxAttemptErrorBytes = 256
+
 	MaxInlineBytes     = 16 << 10 // a result, or the payload of a Periodic
 	MaxProgressBytes   = 1024
 	MaxCheckpointBytes = 64 << 10

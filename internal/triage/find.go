@@ -70,15 +70,15 @@ func Find(ctx context.Context, s queue.Store, st queue.Status, id string) (found
 }
 
 func outcomeOf(e queue.Entry) queue.Outcome {
-	out := queue.Outcome{Ref: e.Ref(), State: e.State, Progress: e.Progress, FailedName: e.FailedName, Namespace: e.Namespace, EndedAt: e.FailedAt}
+	out := queue.Outcome{Ref: e.Ref(), State: e.State, Progress: e.Progress, FailedName: e.FailedName, Namespace: e.Namespace, EndedAt: e.EndedAt}
 	if e.State == queue.Failed {
 		out.Error = e.LastError
 	}
 	return out
 }
 
-// Show returns the outcome of a generation and, if it is live or failed, its entry
-// with the payload.
+// Show returns the outcome of a generation and, if it is live, failed or retained,
+// its entry with the payload.
 func Show(ctx context.Context, s queue.Store, ref queue.Ref) (queue.Outcome, *queue.Entry, error) {
 	for { // until the message stays in place between the two reads
 		out, err := s.Outcome(ctx, ref)
@@ -88,6 +88,12 @@ func Show(ctx context.Context, s queue.Store, ref queue.Ref) (queue.Outcome, *qu
 			entries, err = s.Show(ctx, ref.Queue, ref.ID)
 		case err == nil && out.FailedName != "":
 			entries[0], err = s.LookupFailed(ctx, out.FailedName, queue.FailedFilter{Namespace: out.Namespace})
+		case err == nil && out.State != queue.Unknown && out.State != queue.Failed:
+			e, err := s.ShowFinished(ctx, out.Ref)
+			if errors.Is(err, queue.ErrNotFound) { // its retention is over, or a removal has not reached it
+				return out, nil, nil
+			}
+			return out, &e, err
 		default:
 			return out, nil, err
 		}

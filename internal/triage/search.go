@@ -6,8 +6,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -18,12 +20,26 @@ const batchSize = 1000
 // A Filter selects messages. A message must match every field that is set.
 type Filter struct {
 	Queue string
-	State queue.State
+	State queue.State // or [Finished]. Empty: live or failed
 	Key   string
+	Kind  string
 	Text  string // part of the ID, failed name, key or last error, in any case; see minRandomMatch
+
+	Since, Until time.Time // as in queue.ListOptions; they select finished messages only
 
 	Group     string  // the ID of a [Group]; selects failed messages only
 	Namespace *string // of failed messages
+}
+
+// Finished is the Filter.State for all the states in which a message can end.
+const Finished queue.State = "finished"
+
+// OnlyFinished reports whether f selects only messages that have ended.
+func (f Filter) OnlyFinished() bool {
+	if f.State == "" {
+		return !f.Since.IsZero() || !f.Until.IsZero()
+	}
+	return !f.State.Live()
 }
 
 // minRandomMatch is the shortest text that may match part of a UUID or a
@@ -45,6 +61,9 @@ func (f Filter) matcher() func(queue.Entry) bool {
 			pattern != text && strings.Contains(shape(strings.ToLower(Pattern(e))), pattern)
 	}
 	return func(e queue.Entry) bool {
+		if f.Namespace != nil && e.Namespace != *f.Namespace {
+			return false
+		}
 		name := e.FailedName
 		if short {
 			name, _, _ = strings.Cut(name, "~")
@@ -62,12 +81,12 @@ type Page struct {
 	Scanned int // messages examined
 }
 
-// failedSource stands for the failed messages in a list of queue names. It sorts
+// finishedSource stands for the finished messages in a list of queue names. It sorts
 // before every name.
-const failedSource = ""
+const finishedSource = ""
 
 // Search returns up to limit matching messages that follow the cursor after.
-// Failed messages come first, by namespace and name; live ones follow by queue
+// Finished messages come first, newest first; live ones follow by queue
 // and enqueue order. Search stops early once it has examined about budget
 // messages, so only an empty Next marks the end.
 func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, budget int) (Page, error) {
@@ -89,7 +108,7 @@ func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, b
 	size := batchSize
 	for len(sources) > 0 && len(out.Entries) < limit && budget > 0 {
 		wanted := limit - len(out.Entries)
-		if f.Text == "" && f.Group == "" {
+		if f.Text == "" && f.Group == "" && f.Namespace == nil {
 			size = min(wanted, batchSize)
 		}
 		p, err := f.list(ctx, s, sources[0], position, size)
@@ -131,14 +150,19 @@ func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, b
 // sources returns the sorted names of the listings that may contain matches.
 func (f Filter) sources(ctx context.Context, s queue.Store) (names []string, confirmed bool, err error) {
 	switch {
+	case f.State != "" && f.State != Finished && !f.State.Live() && !slices.Contains(validate.FinishedStates, f.State):
+		return nil, false, fmt.Errorf("state %q is not ready, scheduled, blocked, processing, %s or one of %s: %w",
+			f.State, Finished, validate.FinishedStates, queue.ErrInvalid)
 	case f.State == queue.Failed, f.State == "" && f.Group != "":
-		return []string{failedSource}, true, nil
+		return []string{finishedSource}, true, nil
 	case f.Group != "":
 		return nil, false, fmt.Errorf("only failed messages have a group: %w", queue.ErrInvalid)
+	case f.OnlyFinished():
+		return []string{finishedSource}, true, nil
+	case !f.Since.IsZero() || !f.Until.IsZero():
+		return nil, false, fmt.Errorf("since and until apply to finished messages, not to %s ones: %w", f.State, queue.ErrInvalid)
 	case f.State == "":
-		names = []string{failedSource}
-	case !f.State.Live():
-		return nil, false, fmt.Errorf("state %q is not ready, scheduled, blocked, processing or failed: %w", f.State, queue.ErrInvalid)
+		names = []string{finishedSource}
 	}
 	if f.Queue != "" {
 		return append(names, f.Queue), true, nil
@@ -157,15 +181,17 @@ func (f Filter) sources(ctx context.Context, s queue.Store) (names []string, con
 }
 
 func (f Filter) list(ctx context.Context, s queue.Store, source, after string, limit int) (queue.Page, error) {
-	o := queue.ListOptions{After: after, Limit: limit, State: f.State, Key: f.Key}
-	if source != failedSource {
+	o := queue.ListOptions{After: after, Limit: limit, State: f.State, Key: f.Key, Kind: f.Kind, Since: f.Since, Until: f.Until}
+	if source != finishedSource {
 		return s.List(ctx, source, o)
 	}
-	from := queue.FailedFilter{Queue: f.Queue, AllNamespaces: f.Namespace == nil}
-	if f.Namespace != nil {
-		from.Namespace = *f.Namespace
+	switch {
+	case f.State == Finished:
+		o.State = ""
+	case f.Group != "" || !f.OnlyFinished():
+		o.State = queue.Failed
 	}
-	return s.ListFailed(ctx, from, o)
+	return s.ListFinished(ctx, f.Queue, o)
 }
 
 // eachFailed visits every failed message that matches f.

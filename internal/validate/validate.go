@@ -42,8 +42,8 @@ func Message(m queue.Message) error {
 	if m.UniqueFor != 0 && m.Unique == "" {
 		return &queue.FieldError{Field: "UniqueFor", Reason: "requires Unique", Err: queue.ErrInvalid}
 	}
-	if rules.CheckText("kind", m.Kind) != nil {
-		return &queue.FieldError{Field: "Kind", Reason: "must be " + validText, Err: queue.ErrInvalidName}
+	if err := Kind(m.Kind); err != nil {
+		return err
 	}
 	if m.UniqueFor == queue.UniqueWhileLive {
 		m.UniqueFor = 0
@@ -55,6 +55,32 @@ func Message(m queue.Message) error {
 }
 
 const validText = "at most 128 bytes of UTF-8 without control characters"
+
+// FinishedStates lists the states in which a message can end.
+var FinishedStates = []queue.State{queue.Completed, queue.Failed, queue.Cancelled}
+
+// Kind returns a *FieldError unless kind is short text.
+func Kind(kind string) error {
+	if rules.CheckText("kind", kind) != nil {
+		return &queue.FieldError{Field: "Kind", Reason: "must be " + validText, Err: queue.ErrInvalidName}
+	}
+	return nil
+}
+
+// TimeRange returns a *FieldError for an invalid Since or Until of a listing.
+func TimeRange(since, until time.Time) error {
+	const inRange = "must be in the years 1970 to 9999"
+	outOfRange := func(t time.Time) bool { return !t.IsZero() && (t.Before(time.UnixMilli(0)) || t.After(maxTime)) }
+	switch {
+	case outOfRange(since):
+		return &queue.FieldError{Field: "Since", Reason: inRange, Err: queue.ErrInvalid}
+	case outOfRange(until):
+		return &queue.FieldError{Field: "Until", Reason: inRange, Err: queue.ErrInvalid}
+	case !until.IsZero() && until.Before(since):
+		return &queue.FieldError{Field: "Until", Reason: "must not be before the start of the range", Err: queue.ErrInvalid}
+	}
+	return nil
+}
 
 func checkHeaders(headers map[string]string) error {
 	size := 0

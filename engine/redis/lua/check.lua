@@ -11,11 +11,15 @@ local function checkIndexed(x, member)
   check(redis.call('ZSCORE', INDEX, x.prefix .. member), 'missing index entry', x.prefix .. member)
 end
 
-function Queue:checkMessage(key, id, m)
-  check(m.Seq < self.Next and (not m.Lease or m.Lease.Fence <= tx.header.Fence), 'number that was never issued in', key)
+local function checkContents(key, m)
   check(redis.call('HSTRLEN', PAYLOADS, m.Payload) == m.Size, 'missing or damaged payload of', key)
   local c = tx.checkpointOf(m)
   check(not c or redis.call('HSTRLEN', PAYLOADS, c.Payload) == c.Size, 'missing or damaged checkpoint of', key)
+end
+
+function Queue:checkMessage(key, id, m)
+  check(m.Seq < self.Next and (not m.Lease or m.Lease.Fence <= tx.header.Fence), 'number that was never issued in', key)
+  checkContents(key, m)
   check((meta(m).UncountedExpiries or 0) <= m.Expiries, 'too many uncounted expiries of', key)
   if m.Meta then self:checkMeta(key, id, m) end
 end
@@ -44,13 +48,27 @@ function Queue:checkMeta(key, id, m)
   check(failed == (x.FailedChildren or 0), 'wrong number of failed children in', key)
 end
 
+function Queue:checkRetained(key, m)
+  checkContents(key, m)
+  if self.Removal == 'queue' then return end
+  for i = 0, (meta(m).Children or 0) - 1 do
+    check(self:storedNote(childName(m.Generation, i)).ID, 'missing child of', key)
+  end
+end
+
 local function checkNote(key, queue, name)
   local q = tx.queue(queue)
   local n = q:storedNote(name)
   checkIndexed(q:index('note'), name .. '\t')
   local kind = tx.noteType(name)
+  local keys = q:finishedKeys(name, n)
+  for i = 1, #keys, 2 do checkIndexed(keys[i], keys[i + 1]) end
+  local retained = tx.retainedMessage(n)
+  if retained then q:checkRetained(key, retained) end
   if n.Expires then
     checkIndexed(index('expiry '), timeKey(n.Expires, queue, name))
+  elseif kind == 'HistoryNote' then
+    check(q.Removal == 'queue' or n.ID and q:stores(n.ID, sub(name, #'history:' + 1)), 'no message has the history', key)
   elseif kind == 'UniqueNote' then
     local m = n.ID and q:findStored(n.ID, n.Generation)
     local holds = needsUnique(m, sub(name, #'unique:' + 1)) and (m.State ~= 'failed' or tx.isRoot(m.Meta))
@@ -138,6 +156,7 @@ local function checkEntry(key)
   local prefix = kind .. ' '
   local spansQueues = {queue = true, failed = true, expiry = true, tick = true, plan = true, delay = true}
   if not spansQueues[kind] then prefix = prefix .. name .. ' ' end
+  if kind == 'ended' then prefix = prefix .. string.match(rest, '^[^ ]* ?') end
   if kind == 'key' then prefix = prefix .. string.match(rest, '^[^\t]*\t?') end
   local e = index(prefix):entry(sub(key, #prefix + 1))
   if kind == 'queue' then
@@ -147,6 +166,8 @@ local function checkEntry(key)
     if kind == 'origin' and f.Queue ~= name then mismatch(e) end
   elseif kind == 'note' or kind == 'periodic' then
     if e.id ~= '' or not get(plainRecord, prefix .. e.key) then mismatch(e) end
+  elseif kind == 'ended' or kind == 'recent' then
+    tx.resolveFinished(kind == 'ended' and name or '', e)
   elseif kind == 'expiry' then
     tx.resolveNote(e)
   elseif kind == 'tick' or kind == 'plan' then

@@ -72,6 +72,7 @@ function tx.load(name, id, o)
     if not expired(l) and (l.Deadline ~= 0 or l.Held) then
       refuse('messageLeased', name, id, m.Attempts, {Deadline = l.Deadline, Label = l.Label})
     end
+    q:recordReap(id, m, expired(l) and 'deadline' or 'operator')
   elseif q:keyLeased(m.Key) then
     refuse('keyBusy', name, id, m.Key)
   end

@@ -17,6 +17,7 @@ function tx.fail(r, o)
   if taken then refuse('failedExists', name, taken.Queue, taken.ID) end
   local m = copyMessage(s.Claimed)
   if o.Cause ~= '' then m.LastError = o.Cause end
+  q:recordAttempt(r.ID, s.Claimed, 'failed', o.Cause)
   q:finish(r.ID, s, s.Claimed, 'Failed', q:addFailed(q.Namespace, name, r.ID, m, tx.now))
   return name
 end
@@ -60,7 +61,6 @@ end
 function Queue:removeFailed(namespace, name, f, counter)
   self:writeFailed(namespace, name, f, false)
   self:count(counter)
-  if counter ~= 'Reprocessed' then tx.removeContents(f.Message) end
 end
 
 function tx.failed(namespace, name)
@@ -124,9 +124,11 @@ function Queue:endFailed(namespace, name, f, n)
   local m = f.Message
   n.ID, n.Generation = f.ID, m.Generation
   self:removeFailed(namespace, name, f, 'Purged')
-  self:replaceFailure(f, self:retained(m, n))
+  local retained = self:retained(m, n)
+  self:replaceFailure(f, retained)
+  if not retained.Message then self:discard(m) end
   self:releaseUnique(f.ID, m)
-  self:dropChildren(m, n.State == 'cancelled')
+  self:dropChildren(m, retained.Message ~= nil, n.State == 'cancelled')
   self:childPurged(m, n)
 end
 

@@ -54,9 +54,10 @@ function Queue:updateParent(child, n, live, failed, lost)
   local ref = meta(child).Parent
   if not ref then return end
   local pq = tx.queue(ref.Queue)
+  local name = childName(ref.Generation, child.Meta.Position)
+  if pq:storedNote(name) ~= NONE then pq:putNote(name, with(n, {Queue = self.name})) end
   local old, failure = pq:find(ref.ID, ref.Generation)
   if not old then return end
-  pq:putNote(childName(ref.Generation, child.Meta.Position), with(n, {Queue = self.name}))
   local parent = edited(old, {LiveChildren = (old.Meta.LiveChildren or 0) + live})
   local x = parent.Meta
   if not child.Meta.Optional then x.FailedChildren, x.LostChild = (x.FailedChildren or 0) + failed, lost or x.LostChild end
@@ -92,10 +93,13 @@ function Queue:childPurged(m, n)
   self:updateParent(m, n, 0, -1, true)
 end
 
-function Queue:dropChildren(m, cancel)
+function Queue:dropChildren(m, kept, cancel)
   if not meta(m).Children then return end
   cancel = cancel or tx.cancelPending(m)
-  self:putNote('flow:' .. m.Generation, {Generation = m.Generation, Expires = AT_ONCE, State = cancel and 'cancelled' or nil})
+  if kept and not cancel then return end
+  self:putNote('flow:' .. m.Generation, {
+    Generation = m.Generation, Expires = AT_ONCE, State = cancel and 'cancelled' or nil, Retained = kept or nil,
+  })
 end
 
 function tx.cancelPending(m)
@@ -125,6 +129,7 @@ end
 
 function Queue:dropChild(name)
   local marker = self:storedNote(name)
+  if marker.Retained then return self:cancelNextChild(name, marker) end
   local prefix = 'child:' .. (marker.Generation or refuse('inconsistent', 'missing note', name)) .. ':'
   local e = self:index('note'):first(prefix, prefix .. LAST)
   if not e then return self:putNote(name, NONE) end
@@ -132,6 +137,13 @@ function Queue:dropChild(name)
   if child == NONE then mismatch(e) end
   self:putNote(e.key, NONE)
   if marker.State == 'cancelled' then tx.cancelChild(child) end
+end
+
+function Queue:cancelNextChild(name, marker)
+  local child = self:storedNote(childName(marker.Generation, marker.Next))
+  if child == NONE then return self:putNote(name, NONE) end
+  self:putNote(name, with(marker, {Next = (marker.Next or 0) + 1}))
+  tx.cancelChild(child)
 end
 
 function tx.cancelChild(child)
@@ -145,7 +157,8 @@ end
 
 function calls.children(ref, from)
   local q, out = tx.queue(ref.Queue), {}
-  local parent = q:find(ref.ID, ref.Generation) or refuse('notFound', ref.Queue, ref.ID)
+  local parent = q:find(ref.ID, ref.Generation) or q:findRetained(ref.ID, ref.Generation)
+    or refuse('notFound', ref.Queue, ref.ID)
   local total = meta(parent).Children or 0
   local caughtUp = {}
   for i = from, min(total, from + REMOVE_STEP) - 1 do

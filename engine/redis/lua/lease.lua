@@ -5,14 +5,14 @@ function tx.newLease(o)
   assign(tx.header, 'Fence', fence)
   return {
     Deadline = tx.after(o.Lease), RenewedAt = tx.now, Held = not o.WithoutHolder, Label = o.Label, Fence = fence,
-    Nonce = tx.newToken(),
+    Nonce = tx.newToken(), ClaimedAt = tx.now,
   }
 end
 
 local function renewed(l, length, progress)
   return {
     Deadline = tx.after(length), RenewedAt = tx.now, Held = l.Held, Label = l.Label, Fence = l.Fence, Nonce = l.Nonce,
-    Progress = progress ~= '' and progress or l.Progress,
+    ClaimedAt = l.ClaimedAt, Progress = progress ~= '' and progress or l.Progress,
   }
 end
 

@@ -20,7 +20,7 @@ end
 
 function tx.failedEntry(namespace, name, f)
   local e = tx.entry(f.Queue, f.ID, f.Message)
-  e.Namespace, e.FailedName, e.FailedAt = namespace, name, f.FailedAt
+  e.Namespace, e.FailedName, e.FailedAt, e.EndedAt = namespace, name, f.FailedAt, f.FailedAt
   return e
 end
 
@@ -28,6 +28,7 @@ function tx.withPayload(e, m)
   local payload, checkpoint, part, damage = tx.contents(m)
   if damage then e.LastError = 'damaged ' .. part .. ': ' .. damage end
   e.Payload, e.Checkpoint = payload, checkpoint
+  e.History = tx.queue(e.Queue):history(m)
   return e
 end
 
@@ -62,6 +63,10 @@ function calls.show(name, id)
   return out[1] and out or refuse('notFound', name, id)
 end
 
+local function matches(o, e)
+  return (o.State == '' or e.State == o.State) and (o.Key == '' or e.Key == o.Key) and (o.Kind == '' or e.Kind == o.Kind)
+end
+
 -- list examines at most MAX_CLAIM messages that do not match the filter.
 function calls.list(name, from, o)
   local q, entries, skipped = tx.queue(name), {}, 0
@@ -71,12 +76,13 @@ function calls.list(name, from, o)
     local batch = tx.oldest(ranges, from, o.Limit + 1)
     for _, e in ipairs(batch) do
       local _, m = q:resolve(e)
-      local match = not q:hides(m.State) and (o.State == '' or tx.stateOf(m) == o.State)
+      local entry = tx.entry(name, e.id, m)
+      local match = not q:hides(m.State) and matches(o, entry)
       if match and #entries == o.Limit or skipped == MAX_CLAIM then
         page.Next = decimal(from - 1)
         return page
       end
-      if match then entries[#entries + 1] = tx.entry(name, e.id, m) else skipped = skipped + 1 end
+      if match then entries[#entries + 1] = entry else skipped = skipped + 1 end
       from = m.Seq + 1
     end
   until #batch <= o.Limit
@@ -109,12 +115,13 @@ function calls.listFailed(filter, o)
     local batch = x:entries(after(prefix .. last), to, o.Limit + 1)
     for _, e in ipairs(batch) do
       local namespace, name, f = tx.resolveFailed(e)
-      local match = not tx.queue(f.Queue):hides('failed') and (o.Key == '' or f.Message.Key == o.Key)
+      local entry = tx.failedEntry(namespace, name, f)
+      local match = not tx.queue(f.Queue):hides('failed') and matches(o, entry)
       if match and #entries == o.Limit or skipped == MAX_CLAIM then
         page.Next = last
         return page
       end
-      if match then entries[#entries + 1] = tx.failedEntry(namespace, name, f) else skipped = skipped + 1 end
+      if match then entries[#entries + 1] = entry else skipped = skipped + 1 end
       last = sub(e.key, #prefix + 1)
     end
   until #batch <= o.Limit

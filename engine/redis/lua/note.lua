@@ -5,7 +5,7 @@ local REMOVE_STEP = 500
 -- lists the fields of each.
 local NOTE_TYPES = {
   last = 'OutcomeNote', past = 'OutcomeNote', unique = 'UniqueNote', child = 'ChildNote', flow = 'FlowNote',
-  removal = 'RemovalNote',
+  removal = 'RemovalNote', history = 'HistoryNote',
 }
 
 function tx.noteType(name)
@@ -54,6 +54,9 @@ end
 
 function Queue:putNote(name, n)
   if n.Result then spend(#n.Result / 1024) end
+  local before, now = self:finishedKeys(name, self:storedNote(name)), self:finishedKeys(name, n)
+  for i = 1, #before, 2 do before[i]:set(before[i + 1], false) end
+  for i = 1, #now, 2 do now[i]:set(now[i + 1], true) end
   self:putNamed('note', name, n, 'expiry ', 'Expires')
 end
 
@@ -74,7 +77,7 @@ function calls.sweep()
       calls.continueRemoval(q.name)
       break
     end
-    if kind == 'FlowNote' then q:dropChild(e.id) else q:putNote(e.id, NONE) end
+    if kind == 'FlowNote' then q:dropChild(e.id) else q:dropNote(e.id) end
     if work > STEP_WORK then break end
   end
   return false

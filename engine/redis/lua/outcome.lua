@@ -3,7 +3,9 @@ local WAIT_RETENTION = 60000
 -- ended is the part of finish that a queue needs once it is Extended.
 function Queue:ended(id, m, n)
   n.ID, n.Generation, n.EndedAt = id, m.Generation, tx.now
-  self:recordOutcome(m, n)
+  local kept = self:recordOutcome(m, n)
+  if kept and (n.State == 'completed' or n.State == 'cancelled' and leased(m)) then self:recordAttempt(id, m, n.State, '') end
+  if not kept and n.State ~= 'failed' then self:discard(m) end
   if not m.Meta then return end
   if m.Meta.Awaited or m.Meta.Retention then tx.announce('#', m.Generation) end
   if n.State == 'completed' then
@@ -11,15 +13,17 @@ function Queue:ended(id, m, n)
   elseif n.State ~= 'failed' or not tx.isRoot(m.Meta) then
     self:releaseUnique(id, m)
   end
-  if n.State ~= 'failed' then self:dropChildren(m, n.Error == 'cancelled') end
+  if n.State ~= 'failed' then self:dropChildren(m, kept, n.Error == 'cancelled') end
   self:childEnded(m, n)
 end
 
 function Queue:recordOutcome(m, n)
   local name = 'last:' .. n.ID
   local earlier = self:note(name)
-  if earlier then self:putNote('past:' .. earlier.Generation, earlier) end
-  self:putNote(name, n.State == 'failed' and with(n, {Error = false}) or self:retained(m, n))
+  if earlier then self:putNote('past:' .. earlier.Generation, earlier) else self:dropNote(name) end
+  n = n.State == 'failed' and with(n, {Error = false, Seq = m.Seq}) or self:retained(m, n)
+  self:putNote(name, n)
+  return n.Message ~= nil
 end
 
 -- retained returns a copy of n with its expiry time, or NONE if that has passed.
@@ -27,7 +31,7 @@ function Queue:retained(m, n)
   local x = meta(m)
   local retention = max(x.Retention or self.Settings.Retention or 0, x.Awaited and WAIT_RETENTION or 0)
   if retention == 0 or n.EndedAt + retention <= tx.now or self.Removal == 'queue' then return NONE end
-  return with(n, {Expires = n.EndedAt + retention})
+  return with(n, {Expires = n.EndedAt + retention, Seq = m.Seq, Message = n.State ~= 'failed' and tx.keep(m, n.State) or nil})
 end
 
 -- outcomeNote returns an outcome and its name, or NONE.

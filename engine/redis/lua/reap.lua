@@ -42,11 +42,14 @@ function tx.reapOne(r, maxExpiries)
   return q:expire(r.ID, s, 'operator', maxExpiries)
 end
 
--- cutError shortens text without splitting a character.
-local function cutError(text)
-  local n = MAX_ERROR_BYTES
+-- cutText shortens text to n bytes without splitting a character.
+local function cutText(text, n)
   while n < #text and bit.band(byte(text, n + 1), 0xc0) == 0x80 do n = n - 1 end
   return sub(text, 1, n)
+end
+
+local function cutError(text)
+  return cutText(text, MAX_ERROR_BYTES)
 end
 
 -- expire returns a leased message to the queue, or fails it after maxExpiries.
@@ -60,6 +63,7 @@ function Queue:expire(id, s, cause, maxExpiries)
   tx.announce('!', self.name)
   out.Cancelled = self:finishIfCancelled(id, s)
   if out.Cancelled then return out end
+  self:recordReap(id, s.Claimed, cause)
   if m.Expiries - uncounted < maxExpiries and m.Expiries < TOTAL_EXPIRIES_FACTOR * maxExpiries then
     self:putSlot(id, s, newSlot(s.Pending, m))
     return out

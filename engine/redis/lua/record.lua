@@ -1,7 +1,10 @@
 -- Records are MessagePack arrays. Slots, messages and leases are immutable: a
 -- transition stores a changed copy. Times are Unix milliseconds, 0 means none.
 
-local STATES = {ready = true, scheduled = true, blocked = true, processing = true, failed = true}
+local STATES = {
+  ready = true, scheduled = true, blocked = true, processing = true, failed = true,
+  completed = true, cancelled = true, expired = true,
+}
 
 local function copyMessage(m)
   return {
@@ -26,7 +29,7 @@ local function encodeMessage(m)
   return {
     m.Generation, m.Seq, m.State, m.Payload ~= m.Generation and m.Payload, m.Size,
     m.EnqueuedAt, m.NotBefore, m.Key, m.Attempts, m.Uncounted, m.Expiries, m.LastError, m.Returned, m.DelayedAt,
-    l and {l.Deadline, l.RenewedAt, l.Held, l.Label, l.Fence, l.Nonce, l.Progress} or m.Meta and false, m.Meta,
+    l and {l.Deadline, l.RenewedAt, l.Held, l.Label, l.Fence, l.Nonce, l.ClaimedAt, l.Progress} or m.Meta and false, m.Meta,
   }
 end
 
@@ -38,7 +41,8 @@ local function decodeMessage(a)
     EnqueuedAt = a[6], NotBefore = a[7], Key = a[8], Attempts = a[9],
     Uncounted = a[10], Expiries = a[11], LastError = a[12], Returned = a[13], DelayedAt = a[14],
     Lease = l and {
-      Deadline = l[1], RenewedAt = l[2], Held = l[3], Label = l[4], Fence = l[5], Nonce = l[6], Progress = l[7],
+      Deadline = l[1], RenewedAt = l[2], Held = l[3], Label = l[4], Fence = l[5], Nonce = l[6],
+      ClaimedAt = l[7], Progress = l[8],
     } or nil,
     Meta = a[16],
   }

@@ -68,7 +68,7 @@ function calls.continueRemoval(name)
       budget = budget - 1
     end
     for _, e in ipairs(q:index('note'):entries('', LAST, budget)) do
-      q:putNote(e.key, NONE)
+      q:deleteNote(e.key)
       budget = budget - 1
     end
   end

@@ -30,9 +30,8 @@ end
 -- new Note that says how it ended.
 function Queue:finish(id, s, m, counter, n)
   self:count(counter)
-  if counter ~= 'Failed' then tx.removeContents(m) end
   self:putSlot(id, s, replace(s, m, nil))
-  if self.Extended or counter == 'Failed' then self:ended(id, m, n) end
+  if self.Extended or counter == 'Failed' then self:ended(id, m, n) else tx.removeContents(m) end
 end
 
 function tx.ack(r, result)
@@ -50,6 +49,7 @@ end
 function tx.release(r, o)
   local q, s = tx.claimed(r)
   if q:finishIfCancelled(r.ID, s) then return {Cancelled = true} end
+  q:recordAttempt(r.ID, s.Claimed, o.Unhandled and 'unhandled' or o.Delay > 0 and 'snoozed' or 'released', '')
   local m = unreaped(s.Claimed)
   m.Returned, m.Lease, m.Uncounted = o.Unhandled and 'unhandled' or 'released', nil, m.Uncounted + 1
   tx.trackUnhandled(m)
@@ -65,9 +65,11 @@ function tx.retry(r, o)
   if out.Cancelled then return out end
   if o.Cause ~= '' then m.LastError = o.Cause end
   if failures(m) >= o.MaxFailures then
+    q:recordAttempt(r.ID, s.Claimed, 'failed', o.Cause)
     out.FailedName = q:giveUp(r.ID, s, m)
     return out
   end
+  q:recordAttempt(r.ID, s.Claimed, 'retried', o.Cause)
   m.Returned, m.Lease = 'retried', nil
   tx.trackUnhandled(m)
   tx.setDelay(m, o.Delay)

@@ -26,6 +26,8 @@ function tx.visibleRecord(kind, e)
     if recordType == 'RemovalNote' then refuse('unfinishedRemoval', queue) end
     local r = get(plainRecord, key) or mismatch(e)
     tx.bytes = tx.bytes + #(r.Result or '') + #(r.Error or '') + #(r.Payload or '')
+    tx.bytes = tx.bytes + textBytes(r.Attempts or NONE)
+    if r.Message then r = with(r, {Message = exportMessage(tx.retainedMessage(r))}) end
     return {Key = key, Value = {recordType, r}}
   elseif kind == 'queue' then
     if tx.queue(e.id).Removal == 'queue' then return nil end
@@ -91,6 +93,8 @@ function tx.importRecord(key, r)
     end
     if r then tx.queue(r.Queue):addFailed(name, rest, r.ID, importMessage(r.Message), r.FailedAt) end
   elseif kind == 'note' then
+    if r and r.Message then r.Message = encodeMessage(importMessage(r.Message)) end
+    tx.queue(name):deleteNote(rest)
     tx.queue(name):putNote(rest, r or NONE)
   elseif kind == 'periodic' then
     tx.queue(name):putPeriodic(rest, r or NONE)

@@ -54,6 +54,8 @@ func (s *fixture) calls() []call {
 		{"ListFailed", func(ctx context.Context) error {
 			return errOf(s.Store.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}))
 		}},
+		{"ListFinished", func(ctx context.Context) error { return errOf(s.Store.ListFinished(ctx, "", queue.ListOptions{})) }},
+		{"ShowFinished", func(ctx context.Context) error { return errOf(s.Store.ShowFinished(ctx, ref(mail, "failed"))) }},
 		{"LookupFailed", func(ctx context.Context) error {
 			return errOf(s.Store.LookupFailed(ctx, "failed", queue.FailedFilter{}))
 		}},

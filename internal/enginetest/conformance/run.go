@@ -86,6 +86,8 @@ var groups = []struct {
 	{"lists", listCases},
 	{"endings", endingCases()},
 	{"outcomes", outcomeCases},
+	{"history", historyCases},
+	{"finished", finishedCases},
 	{"unique", uniqueCases},
 	{"cancel", cancelCases},
 	{"flows", flowCases},

@@ -66,6 +66,7 @@ func (s *fixture) list(name string, revision uint64) []queue.Entry {
 		}
 		e.Payload = one.Payload
 		e.Checkpoint = one.Checkpoint
+		e.History = one.History
 		one.Blocker = queue.Blocker{}
 		if got, want := entryLine(one), entryLine(e); got != want {
 			s.Fatalf("Show and List differ\nshow: %s\nlist: %s", got, want)
@@ -92,6 +93,7 @@ func (s *fixture) listFailed(f queue.FailedFilter, revision uint64) []queue.Entr
 		s.must(err)
 		e.Payload = one.Payload
 		e.Checkpoint = one.Checkpoint
+		e.History = one.History
 		if got, want := entryLine(one), entryLine(e); got != want {
 			s.Fatalf("ShowFailed and ListFailed differ\nshow: %s\nlist: %s", got, want)
 		}

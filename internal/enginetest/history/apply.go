@@ -138,7 +138,12 @@ func (m *Model) normalize(a Result) Result {
 		number(&x.Fence)
 		at(&x.NotBefore, &x.Deadline)
 		stamp(&x.EnqueuedAt)
-		stamp(&x.FailedAt)
+		stamp(&x.EndedAt)
+		x.History = append([]Attempt(nil), x.History...)
+		for j := range x.History {
+			stamp(&x.History[j].StartedAt)
+			stamp(&x.History[j].Millis)
+		}
 	}
 	a.Outcomes = slices.Clone(a.Outcomes)
 	for i := range a.Outcomes {

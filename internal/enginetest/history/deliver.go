@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -135,12 +136,18 @@ func (m *Model) load(st Step, got *Result) Result {
 func (m *Model) take(x *message, st Step, got Delivered) Delivered {
 	q := m.queue(x.queue)
 	if x.phase == leased { // taken over
+		why, ended := m.leaseEnded(x)
+		if !ended {
+			why = diag.ByOperator
+		}
+		m.endAttempt(x, "reaped", reapErrors[why])
 		x.expiries++
 		q.counters.Reaped++
 	}
 	failures := x.attempts - x.uncounted - x.expiries
 	x.phase = leased
 	x.attempts++
+	x.claimedAt = m.Now
 	x.notBefore = 0
 	x.deadline = m.later(st.Lease)
 	x.holder = st.Holder

@@ -53,7 +53,7 @@ var weights = []weight{
 	{Enqueue, 8, UniqueKeys}, {Claim, 4, UniqueKeys}, {Ack, 4, UniqueKeys}, {Fail, 2, UniqueKeys}, {Reprocess, 2, UniqueKeys},
 	{Cancel, 7, Cancellation},
 	{SaveCheckpoint, 12, Checkpoints}, {Reap, 8, Checkpoints}, {Claim, 6, Checkpoints}, {Show, 2, Checkpoints},
-	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes},
+	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes}, {ListFinished, 1, Outcomes}, {ShowFinished, 2, Outcomes},
 	{SetPeriodic, 4, Schedules}, {RunPeriodic, 2, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
 	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 3, Schedules},
 	{Configure, 3, Limits}, {Claim, 4, Limits}, {Extend, 5, Limits}, {Reap, 4, Limits}, {Enqueue, 4, Limits}, {Load, 5, Limits},
@@ -137,7 +137,9 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st.Key = pick(rng, x.Keys...)
 	case Peek:
 		st.N = 1 + rng.IntN(3)
-	case Show:
+	case ListFinished:
+		st.State = pick(rng, "", "", queue.Completed, queue.Failed, queue.Cancelled)
+	case Show, ShowFinished:
 		st.IDs = []string{pick(rng, x.IDs...)}
 	case Update:
 		st.Queue = ""

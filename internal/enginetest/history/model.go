@@ -74,7 +74,10 @@ type message struct {
 	uncountedExpiries             uint64 // before the checkpoint last changed
 	lastError                     string
 
+	history string // JSON: its ended attempts
+
 	// Of the last claim.
+	claimedAt  int64
 	deadline   int64  // 0: none
 	holder     string // empty: none
 	fence      uint64

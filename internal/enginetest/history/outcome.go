@@ -46,6 +46,9 @@ func (m *Model) endAlone(x *message, how phase) {
 	case replaced:
 		counters.Superseded++
 	}
+	if x.phase == leased && (how == cancelled || how == cleared) {
+		m.endAttempt(x, "cancelled", "")
+	}
 	x.keyUntil = m.keyUntil(x, how)
 	for _, earlier := range m.all(x.sameID) {
 		earlier.last = false
@@ -73,7 +76,7 @@ func (m *Model) forget() {
 			return true
 		}
 		parent := m.at(x.parent)
-		return parent != nil && parent.stored()
+		return parent != nil && (parent.stored() || m.retained(parent))
 	})
 }
 
@@ -121,7 +124,10 @@ func (m *Model) outcome(st Step, got *Result) Result {
 
 func (m *Model) childOutcomes(st Step, got *Result) (want Result) {
 	parent := m.tracked(st)
-	if parent == nil || !parent.stored() {
+	if parent != nil && parent.tied && st.Gen == "" {
+		return *got
+	}
+	if parent == nil || !parent.stored() && !m.retained(parent) {
 		return refused(queue.ErrNotFound)
 	}
 	children := m.childrenOf(parent)

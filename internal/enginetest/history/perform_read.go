@@ -33,6 +33,17 @@ func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 		page, err = s.ListFailed(ctx, queue.FailedFilter{Namespace: st.Space, Queue: st.Queue}, queue.ListOptions{Limit: rules.MaxClaim})
 		a.Revision = page.Revision
 		entries = page.Entries
+	case ListFinished:
+		var page queue.Page
+		page, err = s.ListFinished(ctx, st.Queue, queue.ListOptions{State: st.State, Limit: rules.MaxClaim})
+		a.Revision = page.Revision
+		entries = page.Entries
+	case ShowFinished:
+		var e queue.Entry
+		e, err = s.ShowFinished(ctx, refOf(st))
+		if err == nil {
+			entries = append(entries, e)
+		}
 	case Peek:
 		entries, err = s.Peek(ctx, st.Queue, st.N)
 	case Show:
@@ -66,9 +77,12 @@ func entry(e queue.Entry) (Entry, error) {
 		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore),
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: errorText(e.LastError),
 		Returned: e.Returned, Fence: e.Fence, Deadline: millis(e.Deadline), Overdue: e.Overdue,
-		Failed: e.FailedName, Space: e.Namespace, FailedAt: millis(e.FailedAt),
+		Failed: e.FailedName, Space: e.Namespace, EndedAt: millis(e.EndedAt),
 		Priority: e.Priority, Cancelling: e.Cancelling,
 		Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild,
+	}
+	for _, a := range e.History {
+		s.History = append(s.History, Attempt{a.Number, millis(a.StartedAt), a.Duration.Milliseconds(), a.Ended, a.Error})
 	}
 	if e.Parent.ID != "" {
 		s.Parent = e.Parent.Queue + " " + e.Parent.ID

@@ -30,6 +30,10 @@ func (m *Model) read(st Step, got *Result) (want Result) {
 	case ListFailed:
 		want.Revision = m.observeRevision(got.Revision)
 		want.Entries = m.entries(st, m.listFailed(st, got), got)
+	case ListFinished:
+		return m.listFinished(st, got)
+	case ShowFinished:
+		return m.showFinished(st, got)
 	case Peek:
 		next := m.ready(st.Queue, false)
 		want.Entries = m.entries(st, next[:min(st.N, len(next))], got)
@@ -98,7 +102,8 @@ func (m *Model) listFailed(st Step, got *Result) []*message {
 func (m *Model) entries(st Step, list []*message, got *Result) (out []Entry) {
 	for i, x := range list {
 		s := m.entry(x, nth(got.Entries, i))
-		if st.Op == Peek || st.Op == Show {
+		if st.Op == Peek || st.Op == Show || st.Op == ShowFinished {
+			s.History = historyOf(x)
 			s.Content = x.content
 		}
 		out = append(out, s)
@@ -125,7 +130,15 @@ func (m *Model) entry(x *message, got Entry) Entry {
 		s.State = queue.Failed
 		s.Failed = x.failedName()
 		s.Space = x.namespace
-		s.FailedAt = x.endedAt
+		s.EndedAt = x.endedAt
+		return s
+	}
+	if !x.live() {
+		s.State = m.fate(x, Fate{}).State
+		s.EndedAt = x.endedAt
+		s.NotBefore = 0
+		s.LiveChildren = 0
+		s.LostChild = got.LostChild // as it was when x ended, which the model does not keep
 		return s
 	}
 	s.State = m.state(x)

@@ -99,8 +99,9 @@ type Entry struct {
 	Overdue    bool        `json:"overdue,omitempty"`
 	Failed     string      `json:"failed,omitempty"`
 	Space      string      `json:"space,omitempty"`
-	FailedAt   int64       `json:"failed_at,omitempty"`
-	Content    Content     `json:"content,omitzero"` // peek and show only
+	EndedAt    int64       `json:"ended_at,omitempty"`
+	History    []Attempt   `json:"history,omitempty"` // peek and show only
+	Content    Content     `json:"content,omitzero"`  // peek and show only
 	Priority   int         `json:"priority,omitempty"`
 	Cancelling bool        `json:"cancelling,omitempty"`
 

@@ -49,6 +49,8 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 			m.reach("cancel: an ack completes a marked message")
 		}
 		x.result = ackResult(st)
+		x.expiries = counted
+		m.endAttempt(x, "completed", "")
 		m.end(x, completed)
 	case Release:
 		x.phase = released
@@ -57,15 +59,22 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		if st.Unhandled {
 			x.phase = unhandled
 		}
+		if st.Delay > 0 && !st.Unhandled {
+			m.endAttempt(x, "snoozed", "")
+		} else {
+			m.endAttempt(x, string(x.phase), "")
+		}
 		x.uncounted++
 		q.counters.Released++
 	case Retry:
 		x.expiries = counted
 		x.lastError = cmp.Or(st.Cause, x.lastError)
 		if x.attempts-x.uncounted-x.expiries >= cmp.Or(st.Most, rules.DefaultMaxFailures) {
+			m.endAttempt(x, "failed", st.Cause)
 			want.Failed = m.fail(x, got.Failed)
 			return want
 		}
+		m.endAttempt(x, "retried", st.Cause)
 		x.phase = retried
 		x.notBefore = m.later(st.Delay)
 		q.counters.Retried++
@@ -93,6 +102,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		x.lastError = cmp.Or(st.Cause, x.lastError)
 		x.namespace = q.namespace
 		x.as = name
+		m.endAttempt(x, "failed", st.Cause)
 		m.end(x, failed)
 		want.Failed = name
 	case ReplacePayload:
@@ -148,7 +158,10 @@ func (m *Model) reap(st Step, got *Result) (want Result) {
 // expire reaps one lease. It learns an unknown generation from got.
 func (m *Model) expire(x *message, why string, st Step, got Reaped) Reaped {
 	x.expiries++
-	x.phase = reaped
+	if !x.cancelling {
+		m.endAttempt(x, "reaped", reapErrors[why])
+		x.phase = reaped
+	}
 	if why == diag.ByWorkerDeath {
 		x.holder = ""
 	}
@@ -159,6 +172,7 @@ func (m *Model) expire(x *message, why string, st Step, got Reaped) Reaped {
 	switch {
 	case x.cancelling:
 		m.reach("cancel: a reap ends a marked message")
+		x.expiries-- // the retained message does not count it
 		m.end(x, cancelled)
 	case since >= limit || x.expiries >= 100*limit:
 		text := fmt.Sprintf("lease expired %d times", x.expiries)

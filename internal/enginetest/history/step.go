@@ -41,6 +41,8 @@ const (
 	Status       = "status"
 	List         = "list"
 	ListFailed   = "list failed"
+	ListFinished = "list finished"
+	ShowFinished = "show finished"
 	Peek         = "peek"
 	Show         = "show"
 	Outcome      = "outcome"

@@ -101,14 +101,6 @@ type CollectStep struct {
 	Segments  []index.Object // written by that compaction
 }
 
-// MaxCauseBytes keeps long error texts from using up the reserve.
-func (l SpaceLimit) MaxCauseBytes() int {
-	if l.Full {
-		return 64
-	}
-	return 0
-}
-
 // check refuses a state that grows so far that Collect could not flush it. It
 // refuses claims earlier, which leaves space to settle them.
 func (l SpaceLimit) check(next *State, oldSize, size int64) error {

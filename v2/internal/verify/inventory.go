@@ -99,6 +99,9 @@ func (inv *Inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx
 }
 
 func count(r *Report, m core.Ref, now core.Instant) {
+	if m.Retained() {
+		return
+	}
 	switch m.State {
 	case queue.Failed:
 		r.Failed++

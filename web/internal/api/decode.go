@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"reflect"
 	"strconv"
+	"time"
 
 	"example.com/holdfast/internal/forms"
 )
@@ -54,6 +55,12 @@ func decodeQuery(query string, v any) error {
 		}
 		if len(values) > 1 {
 			return badf("the parameter %s occurs twice", name)
+		}
+		if t, ok := at.Addr().Interface().(*time.Time); ok {
+			if t.UnmarshalText([]byte(values[0])) != nil {
+				return badf("%s must be an RFC 3339 time, such as 2030-01-31T08:00:00Z", name)
+			}
+			continue
 		}
 		switch at.Kind() {
 		case reflect.String:

@@ -12,6 +12,7 @@ import (
 // enums lists the values of the string fields that have a tag such as
 // enum:"State". A test compares the lists with the constants that they repeat.
 var enums = map[string][]string{
+	"AttemptEnd": {"completed", "retried", "failed", "cancelled", "reaped", "released", "snoozed", "unhandled"},
 	"BlockerReason": {
 		"generation", "children", "unhandled_kind", "backoff", "schedule", "key", "import", "paused",
 		"concurrency", "rate", "priority", "workers",
@@ -27,6 +28,7 @@ var enums = map[string][]string{
 	"ReturnReason": {"reaped", "retried", "released", "unhandled", "reprocessed"},
 	"ReturnResult": {"retried", "reaped", "failed", "cancelled"},
 	"Severity":     {"healthy", "warning", "problem", "outage"},
+	"StateFilter":  {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "finished"},
 	"State":        {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "unknown"},
 }
 

@@ -116,7 +116,7 @@ func (in selectIn) targets(ctx context.Context, s *Server) ([]triage.Target, err
 		return triage.Select(ctx, s.Reader, in.filter(queue.Failed))
 	}
 	if in.filterIn != (filterIn{}) {
-		return nil, badf("messages cannot be combined with queue, q, key or group")
+		return nil, badf("messages cannot be combined with a filter")
 	}
 	var entries []queue.Entry
 	seen := map[queue.Ref]bool{}

@@ -17,7 +17,7 @@ import (
 
 type messageOut struct {
 	forms.Outcome
-	Entry     *shownLine      `json:"entry" doc:"null once the message is completed, cancelled or purged"`
+	Entry     *shownLine      `json:"entry" doc:"null if only its outcome is known, as after a purge"`
 	Ancestors []forms.Outcome `json:"ancestors" doc:"its parents in a flow, starting at the root"`
 	Others    []forms.Outcome `json:"others" doc:"other generations of its ID"`
 	Confirmed bool            `json:"confirmed" doc:"as in /v1/status"`
@@ -91,7 +91,7 @@ func children(ctx context.Context, s *Server, in childrenIn) (out childrenOut, e
 	}
 	for _, o := range page {
 		var own []queue.Outcome
-		if in.Limit > 0 && o.State != queue.Completed {
+		if in.Limit > 0 {
 			own, err = s.Reader.Children(ctx, o.Ref)
 			if err != nil && !errors.Is(err, queue.ErrNotFound) {
 				return out, err

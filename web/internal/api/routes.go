@@ -25,10 +25,10 @@ var routes = []route{
 	post("/v1/fail", smallBody, "Mark a message as failed, without further attempts.", fail),
 	post("/v1/reap", smallBody, "End expired leases, or the lease with the given receipt.", reap),
 
-	get("/v1/messages", "List or search messages, without their payloads.", messages),
+	get("/v1/messages", "List or search messages, without their payloads. Finished ones come newest first.", messages),
 	get("/v1/find", "Look up an exact ID or failed name in any state.", find),
-	get("/v1/message", "Get a message in any state, with its payload and its parents.", message),
-	get("/v1/children", "Get the outcomes of a live or failed parent's children.", children),
+	get("/v1/message", "Get a message in any state, with its payload, its attempts and its parents.", message),
+	get("/v1/children", "Get the outcomes of a live, failed or retained parent's children.", children),
 	get("/v1/outcome", "Get a message's state, with its progress, result or error.", outcome),
 	post("/v1/wait-outcome", smallBody, "Wait for a message to end, and raise its retention to a minute. A live state means that the wait timed out.", waitOutcome),
 	post("/v1/cancel", smallBody, "Cancel a live message or a failed parent, and its descendants.", cancelMessage),

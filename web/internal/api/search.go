@@ -5,6 +5,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/triage"
@@ -20,13 +21,16 @@ const (
 // filterIn rejects null, so that a script's missing value cannot widen a purge.
 type filterIn struct {
 	anyQueueIn
-	Text  string `json:"q" null:"false" doc:"text to find in the ID, failed name, key or last error, ignoring case"`
-	Key   string `json:"key" null:"false" doc:"only messages with exactly this key"`
-	Group string `json:"group" null:"false" doc:"only failed messages in this group from /v1/failed-groups"`
+	Text  string    `json:"q" null:"false" doc:"text to find in the ID, failed name, key or last error, ignoring case"`
+	Key   string    `json:"key" null:"false" doc:"only messages with exactly this key"`
+	Kind  string    `json:"kind" null:"false" doc:"only messages of exactly this kind"`
+	Since time.Time `json:"since" null:"false" doc:"only finished messages that ended at or after this time"`
+	Until time.Time `json:"until" null:"false" doc:"only finished messages that ended before this time"`
+	Group string    `json:"group" null:"false" doc:"only failed messages in this group from /v1/failed-groups"`
 }
 
 func (in filterIn) filter(state queue.State) triage.Filter {
-	return triage.Filter{Queue: in.Queue, State: state, Text: in.Text, Key: in.Key, Group: in.Group}
+	return triage.Filter{Queue: in.Queue, State: state, Text: in.Text, Key: in.Key, Kind: in.Kind, Since: in.Since, Until: in.Until, Group: in.Group}
 }
 
 type limitIn struct {
@@ -39,7 +43,7 @@ func (in limitIn) limit() (int, error) {
 
 type messagesIn struct {
 	filterIn
-	State queue.State `json:"state" doc:"ready, scheduled, blocked, processing or failed; default: all five"`
+	State queue.State `json:"state" enum:"StateFilter" doc:"finished selects all the states in which a message can end; default: live and failed messages, or finished ones with since or until"`
 	After string      `json:"after" doc:"the previous page's next"`
 	limitIn
 }

@@ -18,10 +18,11 @@ type Totals struct {
 	Pending      int64 `json:"pending"`  // including Released
 	Released     int64 `json:"released"` // processing in the source
 	Failed       int64 `json:"failed"`
+	Retained     int64 `json:"retained,omitempty"` // finished messages that are kept
 	PayloadBytes int64 `json:"payload_bytes"`
 }
 
-func (t Totals) messages() int64 { return t.Pending + t.Failed }
+func (t Totals) messages() int64 { return t.Pending + t.Failed + t.Retained }
 
 // summary describes a set of records, whatever their order.
 type summary struct {
@@ -43,10 +44,12 @@ func (s *summary) add(r core.Record) {
 			hash.Write(p.Data)
 		}
 		s.PayloadBytes += m.Payload.Size
-		switch m.State {
-		case queue.Failed:
+		switch {
+		case m.Retained():
+			s.Retained++
+		case m.State == queue.Failed:
 			s.Failed++
-		case queue.Processing:
+		case m.State == queue.Processing:
 			s.Released++
 			fallthrough
 		default:
@@ -79,8 +82,8 @@ func (c *copier) scanSource(ctx context.Context) (summary, error) {
 	if err != nil {
 		return s, err
 	}
-	if s.counted != s.messages() {
-		return s, SourceError{fmt.Errorf("the source has %d messages, but its queue counts add up to %d: %w", s.messages(), s.counted, queue.ErrCorrupt)}
+	if n := s.Pending + s.Failed; s.counted != n {
+		return s, SourceError{fmt.Errorf("the source has %d messages, but its queue counts add up to %d: %w", n, s.counted, queue.ErrCorrupt)}
 	}
 	return s, nil
 }

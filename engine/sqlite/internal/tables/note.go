@@ -1,6 +1,8 @@
 package tables
 
 import (
+	"errors"
+
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
@@ -9,6 +11,8 @@ import (
 type noteRow struct {
 	queue, name string
 	noteFields
+
+	timeRank, seqRank int64 // make the SQL indexes sort like core's
 }
 
 // noteFields has every field of every type of note, under the same name.
@@ -18,6 +22,10 @@ type noteFields struct {
 	EndedAt, Expires      int64
 	Result, Error         string
 	Namespace, FailedName string
+	Seq                   uint64
+	Retained              bool
+	Next                  int64
+	Message, Attempts     string // JSON
 }
 
 func newNoteRow(queueName, name string, note core.Note) *noteRow {
@@ -27,7 +35,14 @@ func newNoteRow(queueName, name string, note core.Note) *noteRow {
 		r.noteFields = noteFields{
 			ID: n.ID, Generation: n.Generation, State: n.State, EndedAt: n.EndedAt, Expires: n.Expires,
 			Result: n.Result, Error: n.Error, Namespace: n.Namespace, FailedName: n.FailedName,
+			Seq: n.Seq, Message: toJSON(n.Message),
 		}
+		if n.Listed() {
+			r.timeRank = core.Rank(n.EndedAt)
+			r.seqRank = core.Rank(n.Seq)
+		}
+	case core.HistoryNote:
+		r.noteFields = noteFields{ID: n.ID, Attempts: toJSON(n.Attempts)}
 	case core.ChildNote:
 		r.noteFields = noteFields{
 			Queue: n.Queue, ID: n.ID, Generation: n.Generation, State: n.State, EndedAt: n.EndedAt,
@@ -36,7 +51,7 @@ func newNoteRow(queueName, name string, note core.Note) *noteRow {
 	case core.UniqueNote:
 		r.noteFields = noteFields{ID: n.ID, Generation: n.Generation, Expires: n.Expires}
 	case core.FlowNote:
-		r.noteFields = noteFields{Generation: n.Generation, State: n.State, Expires: n.Expires}
+		r.noteFields = noteFields{Generation: n.Generation, State: n.State, Expires: n.Expires, Retained: n.Retained, Next: n.Next}
 	case core.RemovalNote:
 		r.noteFields = noteFields{Expires: n.Expires}
 	}
@@ -48,6 +63,8 @@ func (r *noteRow) columns(list []column) []column {
 		{"queue", &r.queue}, {"name", &r.name}, {"expires", &r.Expires}, {"child_queue", &r.Queue}, {"id", &r.ID},
 		{"generation", &r.Generation}, {"state", (*string)(&r.State)}, {"ended_at", &r.EndedAt},
 		{"namespace", &r.Namespace}, {"failed_name", &r.FailedName}, {"error", &r.Error}, {"result", &r.Result},
+		{"seq", &r.Seq}, {"time_rank", &r.timeRank}, {"seq_rank", &r.seqRank}, {"message", &r.Message},
+		{"attempts", &r.Attempts}, {"retained", &r.Retained}, {"next_child", &r.Next},
 	}...)
 }
 
@@ -63,13 +80,23 @@ func (r *noteRow) record(any) any {
 	return note
 }
 
+var errInvalidJSON = errors.New("invalid JSON")
+
 // fill copies the columns into the note that p points to.
 func (r *noteRow) fill(p any) error {
 	switch n := p.(type) {
 	case *core.OutcomeNote:
 		*n = core.OutcomeNote{
 			ID: r.ID, Generation: r.Generation, State: r.State, EndedAt: r.EndedAt, Expires: r.Expires,
-			Result: r.Result, Error: r.Error, Namespace: r.Namespace, FailedName: r.FailedName,
+			Result: r.Result, Error: r.Error, Namespace: r.Namespace, FailedName: r.FailedName, Seq: r.Seq,
+		}
+		if !fromJSON(r.Message, &n.Message) {
+			return errInvalidJSON
+		}
+	case *core.HistoryNote:
+		n.ID = r.ID
+		if !fromJSON(r.Attempts, &n.Attempts) {
+			return errInvalidJSON
 		}
 	case *core.ChildNote:
 		*n = core.ChildNote{
@@ -79,7 +106,7 @@ func (r *noteRow) fill(p any) error {
 	case *core.UniqueNote:
 		*n = core.UniqueNote{ID: r.ID, Generation: r.Generation, Expires: r.Expires}
 	case *core.FlowNote:
-		*n = core.FlowNote{Generation: r.Generation, State: r.State, Expires: r.Expires}
+		*n = core.FlowNote{Generation: r.Generation, State: r.State, Expires: r.Expires, Retained: r.Retained, Next: r.Next}
 	case *core.RemovalNote:
 		*n = core.RemovalNote{Expires: r.Expires}
 	}

@@ -30,6 +30,7 @@ var ranges = []keyRange{
 	{start: createdKey, end: createdKey + "\x00"},
 	index("delay", "holdfast_messages INDEXED BY holdfast_by_delay WHERE state = 'scheduled' AND delayed_at <> 0 AND", number("delayed_at"), word("queue"), number("seq")),
 	index("due", "holdfast_messages INDEXED BY holdfast_by_time WHERE state = 'scheduled' AND", word("queue"), number("not_before"), number("seq")),
+	byOutcome("ended", "holdfast_finished_by_queue", word("queue"), word("state"), number("time_rank"), number("seq_rank")),
 	byTime("expiry", "holdfast_notes INDEXED BY holdfast_notes_by_time WHERE expires <> 0 AND", "expires"),
 	primary("failed", failed, word("namespace"), word("name")),
 	{start: fenceKey, end: fenceKey + "\x00"},
@@ -44,6 +45,7 @@ var ranges = []keyRange{
 	byState("processing", "processing", 0),
 	primary("queue", queues, word("name")),
 	byState("ready", "ready", 0),
+	byOutcome("recent", "holdfast_finished", word("state"), number("time_rank"), number("seq_rank"), word("queue")),
 	byState("scheduled", "scheduled", 0),
 	primary("slot", messages, word("queue"), word("id")),
 	byTime("tick", "holdfast_periodic INDEXED BY holdfast_periodic_by_time WHERE", "next_tick"),
@@ -75,6 +77,10 @@ func index(name, source string, fields ...field) keyRange {
 
 func byTime(name, source, column string) keyRange {
 	return newRange(name, source, "name", nil, []field{number(column), word("queue"), word("name")})
+}
+
+func byOutcome(name, sqlIndex string, fields ...field) keyRange {
+	return newRange(name, "holdfast_notes INDEXED BY "+sqlIndex+" WHERE time_rank <> 0 AND", "name", nil, fields)
 }
 
 func primary(name string, t *table, fields ...field) keyRange {

@@ -178,6 +178,7 @@ func (r *liveRow) columns(list []column) []column {
 		{"label", &l.Label}, {"holder", &l.Holder}, {"boot_id", &l.BootID}, {"lease_end", &r.leaseEnd},
 		{"progress", &l.Progress}, {"prioritized", &r.prioritized}, {"priority_rank", &r.priorityRank},
 		{"delayed_at", &r.DelayedAt}, {"renewed_at", &l.RenewedAt},
+		{"claimed_at", &l.ClaimedAt},
 	}...)
 }
 

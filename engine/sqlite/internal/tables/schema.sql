@@ -72,6 +72,7 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
   payload_bytes INTEGER NOT NULL,
   fence         INTEGER NOT NULL DEFAULT 0, -- set while the last receipt is valid
   deadline      INTEGER NOT NULL DEFAULT 0,
+  claimed_at    INTEGER NOT NULL DEFAULT 0,
   renewed_at    INTEGER NOT NULL DEFAULT 0, -- when the deadline was computed, if there is no boot_id
   label         TEXT NOT NULL DEFAULT '',
   holder        TEXT NOT NULL DEFAULT '',
@@ -130,7 +131,7 @@ CREATE TABLE holdfast_payloads ( -- separate, so that a claim does not rewrite t
 
 CREATE TABLE holdfast_notes ( -- has a rowid, so that a search reads no results
   queue       TEXT NOT NULL,
-  name        TEXT NOT NULL, -- last:ID, past:GENERATION, unique:DIGEST, child:PARENT:POSITION, or unfinished work
+  name        TEXT NOT NULL, -- last:ID, past:GENERATION, unique:DIGEST, child:PARENT:POSITION, history:GENERATION, or unfinished work
   expires     INTEGER NOT NULL DEFAULT 0,
   child_queue TEXT NOT NULL DEFAULT '',
   id          TEXT NOT NULL DEFAULT '',
@@ -140,11 +141,22 @@ CREATE TABLE holdfast_notes ( -- has a rowid, so that a search reads no results
   namespace   TEXT NOT NULL DEFAULT '',
   failed_name TEXT NOT NULL DEFAULT '',
   error       TEXT NOT NULL DEFAULT '',
+  seq         INTEGER NOT NULL DEFAULT 0,
+  time_rank   INTEGER NOT NULL DEFAULT 0, -- of a listed outcome: 2^53 - 1 - ended_at
+  seq_rank    INTEGER NOT NULL DEFAULT 0, -- and 2^53 - 1 - seq
+  retained    INTEGER NOT NULL DEFAULT 0, -- 1: unfinished work on the children of a retained parent
+  next_child  INTEGER NOT NULL DEFAULT 0,
+  message     TEXT NOT NULL DEFAULT '',   -- JSON: the retained message; payload.offset is its payload_id
+  attempts    TEXT NOT NULL DEFAULT '',   -- JSON: a history
   result      TEXT NOT NULL DEFAULT '',
   PRIMARY KEY (queue, name)
 ) STRICT;
 
 CREATE INDEX holdfast_notes_by_time ON holdfast_notes (expires, queue, name) WHERE expires <> 0;
+
+CREATE INDEX holdfast_finished_by_queue ON holdfast_notes (queue, state, time_rank, seq_rank, name) WHERE time_rank <> 0;
+
+CREATE INDEX holdfast_finished ON holdfast_notes (state, time_rank, seq_rank, queue, name) WHERE time_rank <> 0;
 
 CREATE VIEW holdfast_outcomes AS
 SELECT n.queue, n.id, n.generation, state, ended_at, expires,

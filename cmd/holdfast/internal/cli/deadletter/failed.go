@@ -4,8 +4,6 @@ package deadletter
 
 import (
 	"fmt"
-	"math"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +11,6 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 )
 
@@ -43,7 +40,7 @@ func failedLsCommand(sess *session.Session) *cobra.Command {
 		Use:     "ls [QUEUE]",
 		Aliases: []string{"list"},
 		Short:   "List failed messages",
-		Long:    "List the failed messages of one queue or of all queues, by namespace and name.",
+		Long:    "List the failed messages of one queue or of all queues, newest first.",
 		Example: `  holdfast failed ls
   holdfast failed ls mail --match timeout --limit 20`,
 		Args: cobra.MaximumNArgs(1),
@@ -55,11 +52,7 @@ func failedLsCommand(sess *session.Session) *cobra.Command {
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {
 				sess.WarnMisspelled(ctx, s, args...)
-				return inspect.PrintListing(ctx, sess, page, failedRow, func(o queue.ListOptions) (queue.Page, error) {
-					filter.Key = o.Key
-					p, err := triage.Search(ctx, s, filter, o.After, o.Limit, math.MaxInt)
-					return p.Page, err
-				})
+				return inspect.PrintSearch(ctx, sess, s, page, filter, failedRow)
 			})
 		},
 	}
@@ -77,7 +70,7 @@ func failedRow(e *queue.Entry) string {
 		name += " (namespace " + e.Namespace + ")"
 	}
 	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", name, e.Queue, e.Attempts, e.PayloadBytes,
-		display.Time(e.FailedAt), display.TruncateRunes(display.Printable(strings.Join(strings.Fields(triage.Headline(e.LastError)), " ")), 60))
+		display.Time(e.FailedAt), inspect.ShortError(e.LastError))
 }
 
 func failedShowCommand(sess *session.Session) *cobra.Command {

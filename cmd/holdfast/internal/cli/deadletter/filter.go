@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
@@ -17,6 +18,7 @@ import (
 // filterFlags selects failed messages.
 type filterFlags struct {
 	queue, namespace, match, group string
+	selected                       inspect.SelectFlags
 }
 
 func (f *filterFlags) add(cmd *cobra.Command) {
@@ -24,6 +26,7 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.group, "group", "", "select the group with this `ID` from \"failed groups\"")
 	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
 	cmd.Flags().StringVar(&f.namespace, "namespace", "", "look only in this failed `NAMESPACE`")
+	f.selected.Add(cmd)
 }
 
 // filter validates the flags and the optional queue operand.
@@ -33,6 +36,9 @@ func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out triage.Fil
 		return out, err
 	}
 	out = triage.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, Group: f.group}
+	if err := f.selected.Apply(cmd, &out); err != nil {
+		return out, err
+	}
 	if len(queues) > 0 {
 		if len(queues) > 1 || f.queue != "" {
 			return out, clierr.Usagef("a filter takes at most one queue and no IDs")

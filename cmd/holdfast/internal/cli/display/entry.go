@@ -91,7 +91,11 @@ func OptionalFields(e queue.Entry) [][2]string {
 		fields = append(fields, [2]string{"parent", e.Parent.Queue + " " + e.Parent.ID})
 	}
 	if e.Children > 0 {
-		fields = append(fields, [2]string{"children", fmt.Sprintf("%d (%d unfinished)", e.Children, e.LiveChildren)})
+		text := strconv.Itoa(e.Children)
+		if e.State.Live() || e.State == queue.Failed {
+			text += fmt.Sprintf(" (%d unfinished)", e.LiveChildren)
+		}
+		fields = append(fields, [2]string{"children", text})
 	}
 	if e.LostChild {
 		fields = append(fields, [2]string{"lost child", queue.ErrChildLost.Error()})

@@ -62,6 +62,8 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 	}
 	if e.FailedName != "" {
 		sess.PrintField("failed", "as %s at %s", e.FailedName, display.Time(e.FailedAt))
+	} else if !e.EndedAt.IsZero() {
+		sess.PrintField("ended", "%s", display.Time(e.EndedAt))
 	}
 	if e.Namespace != "" {
 		sess.PrintField("namespace", "%s", e.Namespace)
@@ -75,6 +77,7 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 		sess.PrintField("not before", "%s", display.Time(e.NotBefore))
 	}
 	sess.PrintField("attempts", "%s", display.AttemptsText(e))
+	printHistory(sess, e.History)
 	if e.LastError != "" {
 		sess.PrintField("last error", "%s", e.LastError)
 	}

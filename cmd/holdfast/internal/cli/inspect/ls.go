@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 )
 
@@ -36,28 +37,32 @@ func (f *PageFlags) Add(cmd *cobra.Command) {
 // LsCommand returns the ls command.
 func LsCommand(sess *session.Session) *cobra.Command {
 	var f PageFlags
+	var selected SelectFlags
 	var overdue bool
 	cmd := &cobra.Command{
 		Use:   "ls QUEUE",
-		Short: "List pending and processing messages",
-		Long: `List a queue's pending and processing messages, oldest first. For failed
-messages, use "holdfast failed ls".
+		Short: "List live or finished messages",
+		Long: `List a queue's pending and processing messages, oldest first.
+
+With --state finished, --since or --until, list the messages that have ended,
+newest first; QUEUE is then optional. Failed ones are kept until they are purged,
+and others for their retention: see "holdfast set --help".
 
 ATTEMPTS counts every claim, and notes those that were not failures: uncounted
 (released or reprocessed) and expired. RECEIPT is a short receipt that you can
 pass to commands such as ack and release.`,
 		Example: `  holdfast ls mail
   holdfast ls mail --state scheduled --limit 20
+  holdfast ls --since 8h --kind invoice
   holdfast ls --overdue`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch state := queue.State(f.state); {
-			case state == queue.Failed:
-				return clierr.With(clierr.Usagef("failed messages have their own list"),
-					clierr.Details{Run: sess.Suggest("holdfast failed ls %s --key %s {store}", args, f.key)})
-			case state == queue.Completed, state == queue.Cancelled:
-				return clierr.With(clierr.Usagef("%s messages cannot be listed, only looked up by ID", state), clierr.Details{Run: "holdfast outcome --help"})
-			case len(args) == 0 && !overdue:
+			filter := triage.Filter{State: queue.State(f.state)}
+			if err := selected.Apply(cmd, &filter); err != nil {
+				return err
+			}
+			finished := filter.State != pending && filter.OnlyFinished()
+			if len(args) == 0 && !overdue && !finished {
 				return clierr.With(clierr.Usagef("ls needs a queue name"), clierr.Details{Run: sess.Suggest("holdfast status {store}")})
 			}
 			for _, q := range args {
@@ -67,10 +72,19 @@ pass to commands such as ack and release.`,
 			}
 			ctx := cmd.Context()
 			if overdue {
-				if f != (PageFlags{}) {
-					return clierr.Usagef("--overdue cannot be combined with --limit, --after, --state or --key")
+				if f != (PageFlags{}) || selected != (SelectFlags{}) {
+					return clierr.Usagef("--overdue cannot be combined with --limit, --after or a filter")
 				}
 				return sess.WithReadOnly(ctx, func(s session.Store) error { return listOverdue(ctx, sess, s, args) })
+			}
+			if finished {
+				if len(args) > 0 {
+					filter.Queue = args[0]
+				}
+				return sess.WithReadOnly(ctx, func(s session.Store) error {
+					sess.WarnMisspelled(ctx, s, args...)
+					return PrintSearch(ctx, sess, s, f, filter, finishedRow)
+				})
 			}
 			return clierr.With(sess.WithReadOnly(ctx, func(s session.Store) error {
 				sess.WarnMisspelled(ctx, s, args[0])
@@ -79,20 +93,27 @@ pass to commands such as ack and release.`,
 					return err
 				}
 				return PrintListing(ctx, sess, f, row, func(o queue.ListOptions) (queue.Page, error) {
+					o.Kind = filter.Kind
+					o.Since = filter.Since
+					o.Until = filter.Until
 					return listLive(ctx, s, args[0], o)
 				})
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
 	f.Add(cmd)
-	cmd.Flags().StringVar(&f.state, "state", "", "only this `STATE`: pending (ready, scheduled, blocked) or processing")
+	selected.Add(cmd)
+	cmd.Flags().StringVar(&f.state, "state", "", "only this `STATE`: pending (ready, scheduled, blocked), processing or finished (completed, failed, cancelled)")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "only expired leases; QUEUE is then optional")
 	return cmd
 }
 
+// pending is the --state for ready, scheduled and blocked messages.
+const pending queue.State = "pending"
+
 // listLive is like List, but also accepts "pending" for its three states.
 func listLive(ctx context.Context, s session.Store, name string, o queue.ListOptions) (queue.Page, error) {
-	if o.State != "pending" {
+	if o.State != pending {
 		return s.List(ctx, name, o)
 	}
 	o.State = ""

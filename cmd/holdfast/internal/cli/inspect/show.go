@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -26,9 +27,9 @@ func ShowCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show QUEUE ID",
 		Short: "Show a message and its payload",
-		Long: `Show a pending, processing or failed message, and what a pending one is waiting
-for. You can shorten the ID to any unique prefix or suffix. For a completed or
-cancelled message, use "holdfast outcome".
+		Long: `Show a message with its attempts, and what a pending one is waiting for. You can
+shorten the ID of a live or failed one to any unique prefix or suffix. Other
+messages are kept only for their retention; "holdfast outcome" has their results.
 
 If the ID was enqueued again while it was processing, both generations are
 shown.`,
@@ -64,7 +65,7 @@ shown.`,
 }
 
 // entriesOf returns the live generations of an ID or, if there are none, its
-// failed ones. generation may be a prefix, a suffix or empty.
+// failed ones and the one that ended last. generation may be a prefix, a suffix or empty.
 func entriesOf(ctx context.Context, s session.Store, q, id, generation string) ([]queue.Entry, error) {
 	skip := func(g string) bool { return !strings.HasPrefix(g, generation) && !strings.HasSuffix(g, generation) }
 	entries, missing := s.Show(ctx, q, id)
@@ -76,15 +77,22 @@ func entriesOf(ctx context.Context, s session.Store, q, id, generation string) (
 	if err != nil {
 		return nil, err
 	}
+	var refs []queue.Ref
 	for _, out := range found {
-		if out.FailedName == "" || skip(out.Ref.Generation) {
-			continue
+		if !out.State.Live() && !skip(out.Ref.Generation) {
+			refs = append(refs, out.Ref)
 		}
-		e, err := s.LookupFailed(ctx, out.FailedName, queue.FailedFilter{Namespace: out.Namespace})
-		if err != nil {
+	}
+	if ref := (queue.Ref{Queue: q, ID: id, Generation: generation}); refs == nil && validate.Ref(ref) == nil {
+		refs = append(refs, ref) // an earlier generation, named in full
+	}
+	for _, ref := range refs {
+		e, err := s.ShowFinished(ctx, ref)
+		if err == nil {
+			entries = append(entries, e)
+		} else if !errors.Is(err, queue.ErrNotFound) {
 			return nil, err
 		}
-		entries = append(entries, e)
 	}
 	if len(entries) == 0 {
 		return nil, cmp.Or(missing, clierr.Wrapf(queue.ErrNotFound, "%s %s has no generation %q", q, id, generation))
@@ -94,6 +102,9 @@ func entriesOf(ctx context.Context, s session.Store, q, id, generation string) (
 
 // PrintPayload writes the raw payload of the first entry.
 func PrintPayload(sess *session.Session, entries []queue.Entry) error {
+	if e := entries[0]; e.PayloadBytes == 0 {
+		return clierr.Wrapf(queue.ErrNotFound, "the payload of %s %s was not retained, because the disk was full", e.Queue, e.ID)
+	}
 	if e := entries[0]; len(e.Payload) == 0 { // an intact payload is never empty
 		reason := strings.TrimPrefix(e.LastError, "damaged payload: ")
 		return clierr.With(fmt.Errorf("%s/%s: %w: %s", e.Queue, e.ID, queue.ErrDamaged, reason), clierr.Details{Queue: e.Queue, ID: e.ID, FailedName: e.FailedName, Namespace: e.Namespace})

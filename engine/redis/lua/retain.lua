@@ -1,0 +1,49 @@
+-- The Message of an outcome is stored as an array, like any other message.
+
+function tx.keep(m, state)
+  m = state == 'completed' and unreaped(m) or copyMessage(m)
+  m.State, m.NotBefore, m.DelayedAt, m.Returned, m.Lease = state, 0, 0, '', nil
+  return encodeMessage(m)
+end
+
+-- retainedMessage returns the message that a note retains, or nil.
+function tx.retainedMessage(n)
+  local ok, m = pcall(decodeMessage, n.Message)
+  if not ok then refuse('inconsistent', 'unreadable retained message', n.ID or '') end
+  return m
+end
+
+function Queue:discard(m)
+  tx.removeContents(m)
+  if m.Attempts > 0 then self:putNote('history:' .. m.Generation, NONE) end
+end
+
+function Queue:dropNote(name)
+  local m = tx.retainedMessage(self:storedNote(name))
+  self:putNote(name, NONE)
+  if not m then return end
+  self:discard(m)
+  if meta(m).Children then
+    local marker = 'flow:' .. m.Generation
+    self:putNote(marker, {Generation = m.Generation, State = self:storedNote(marker).State, Expires = AT_ONCE})
+  end
+end
+
+-- deleteNote deletes a note and its payload, but no other note.
+function Queue:deleteNote(name)
+  local m = tx.retainedMessage(self:storedNote(name))
+  if m then tx.removeContents(m) end
+  self:putNote(name, NONE)
+end
+
+function Queue:findRetained(id, generation)
+  return self.Removal ~= 'queue' and tx.retainedMessage((self:outcomeNote(id, generation)))
+end
+
+function Queue:stores(id, generation)
+  for _, name in ipairs({'last:' .. id, 'past:' .. generation}) do
+    local n = self:storedNote(name)
+    if n.Generation == generation and n.Message then return true end
+  end
+  return self:findStored(id, generation)
+end

@@ -1,0 +1,129 @@
+package core
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/queue"
+)
+
+// A HistoryNote lists the ended attempts of a live, failed or retained message.
+// It is apart from the message so that claims and extensions do not rewrite it.
+type HistoryNote struct {
+	ID       string     `json:"id"`
+	Attempts *[]Attempt `json:"attempts"` // oldest first
+}
+
+// Attempt is the stored form of a queue.Attempt.
+type Attempt struct {
+	Number    uint64 `json:"n"`
+	StartedAt int64  `json:"at"`
+	Millis    int64  `json:"ms,omitzero"`
+	Worker    string `json:"by,omitzero"`
+	Ended     string `json:"end"`
+	Error     string `json:"error,omitzero"`
+}
+
+// snoozed is the Attempt.Ended of a release with a delay. The other values are
+// those of Message.Returned and the states of an outcome.
+const snoozed = "snoozed"
+
+// reapErrors holds the Attempt.Error for each cause of a reap.
+var reapErrors = map[string]string{
+	diag.ByDeadline:    "the lease expired",
+	diag.ByWorkerDeath: "the worker died",
+	diag.ByOperator:    "an operator ended the lease",
+}
+
+func (n HistoryNote) expiry() int64 { return 0 }
+
+func (n HistoryNote) valid() bool { return n.ID != "" && n.Attempts != nil && len(*n.Attempts) > 0 }
+
+// earlierAttempts returns a copy of m's history without the attempt of its lease.
+// That one is there if it was reaped, which a valid receipt can still undo.
+func (q *queueTx) earlierAttempts(m *Message) []Attempt {
+	return slices.DeleteFunc(q.attempts(m), func(a Attempt) bool { return a.Number == m.Attempts })
+}
+
+// attempts returns a copy of m's stored history.
+func (q *queueTx) attempts(m *Message) []Attempt {
+	if m.Attempts == 0 {
+		return nil
+	}
+	n := storedNote[HistoryNote](q, historyName(m.Generation))
+	if n.Attempts == nil {
+		return nil
+	}
+	return slices.Clone(*n.Attempts)
+}
+
+// recordAttempt adds the attempt of m's lease to its history.
+func (q *queueTx) recordAttempt(id string, m *Message, ended, cause string) {
+	if q.tx.DiskFull {
+		return
+	}
+	endedAt := q.tx.Now.Millis()
+	if ended == reaped && m.Lease.Deadline != 0 {
+		endedAt = min(endedAt, m.Lease.Deadline)
+	}
+	list := append(q.earlierAttempts(m), Attempt{
+		Number: m.Attempts, StartedAt: m.Lease.ClaimedAt, Millis: max(0, endedAt-m.Lease.ClaimedAt),
+		Worker: m.Lease.Label, Ended: ended, Error: cutText(cause, rules.MaxAttemptErrorBytes),
+	})
+	for len(list) > rules.MaxHistory || textBytes(list) > rules.MaxHistoryBytes {
+		// Releases go first, so that many snoozes do not push the errors out.
+		i := max(0, slices.IndexFunc(list[:len(list)-1], Attempt.wasReleased))
+		list = slices.Delete(list, i, i+1)
+	}
+	q.putNote(historyName(m.Generation), HistoryNote{id, &list})
+}
+
+func (a Attempt) wasReleased() bool {
+	return a.Ended == released || a.Ended == snoozed || a.Ended == unhandled
+}
+
+// releaseEnding returns the Attempt.Ended of a release.
+func releaseEnding(o queue.ReleaseOptions) string {
+	switch {
+	case o.Unhandled:
+		return unhandled
+	case o.Delay > 0:
+		return snoozed
+	}
+	return released
+}
+
+func textBytes(list []Attempt) (n int) {
+	for _, a := range list {
+		n += len(a.Worker) + len(a.Error)
+	}
+	return n
+}
+
+// cutText shortens text to limit bytes without splitting a character.
+func cutText(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit], "")
+}
+
+// history returns the Entry.History of m.
+func (q *queueTx) history(m *Message) (out []queue.Attempt) {
+	var list []Attempt
+	if m.leased() {
+		list = append(q.earlierAttempts(m), Attempt{Number: m.Attempts, StartedAt: m.Lease.ClaimedAt, Worker: m.Lease.Label})
+	} else {
+		list = q.attempts(m)
+	}
+	for _, a := range list {
+		out = append(out, queue.Attempt{
+			Number: a.Number, StartedAt: optionalTime(a.StartedAt), Duration: time.Duration(a.Millis) * time.Millisecond,
+			Worker: a.Worker, Ended: a.Ended, Error: a.Error,
+		})
+	}
+	return out
+}

@@ -1,0 +1,172 @@
+package conformance
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+var finishedCases = []testCase{
+	{"a message is retained whole", finishedIsWhole},
+	{"listed newest first", finishedOrder},
+	{"filtered by kind", finishedByKind},
+	{"a flow keeps its shape", finishedFlow},
+	{"a cancelled flow keeps its shape", finishedCancelledFlow},
+	{"invalid options", finishedInvalid},
+}
+
+func ofKind(kind string) messageOption { return func(m *queue.Message) { m.Kind = kind } }
+
+func (s *fixture) showFinished(r queue.Ref) queue.Entry {
+	s.Helper()
+	e, err := s.Store.ShowFinished(s.ctx, r)
+	s.must(err)
+	return e
+}
+
+// finished returns the IDs that ListFinished lists, reading one per page.
+func (s *fixture) finished(name string, o queue.ListOptions) string {
+	s.Helper()
+	var all []queue.Entry
+	o.Limit = 1
+	for more := true; more; more = o.After != "" {
+		page, err := s.Store.ListFinished(s.ctx, name, o)
+		s.must(err)
+		all = append(all, page.Entries...)
+		o.After = page.Next
+	}
+	return idsOf(all)
+}
+
+func finishedIsWhole(s *fixture) {
+	headers := func(m *queue.Message) { m.Headers = map[string]string{"trace": "1"} }
+	first := s.put(mail, "a", retain(2*minute), ofKind("welcome"), key("k"), headers, withPayload("1")).Ref()
+	s.complete(mail, "a", "")
+	s.put(mail, "a", retain(minute), withPayload("2"))
+	s.complete(mail, "a", "")
+	s.put(mail, "plain")
+	s.complete(mail, "plain", "")
+	s.must(errOf(s.Store.CollectGarbage(s.ctx)))
+
+	e := s.showFinished(first)
+	equal(s, "message", fmt.Sprintf("%s %s %s %s %v %d", e.State, e.Payload, e.Kind, e.Key, e.Headers, e.Attempts), "completed 1 welcome k map[trace:1] 1")
+	s.sameTime("end", e.EndedAt, s.Now())
+	equal(s, "last payload", string(s.showFinished(ref(mail, "a")).Payload), "2")
+	equal(s, "finished", s.finished(mail, queue.ListOptions{}), "a a")
+	s.is(errOf(s.Store.ShowFinished(s.ctx, ref(mail, "plain"))), queue.ErrNotFound)
+
+	s.Advance(minute)
+	s.is(errOf(s.Store.ShowFinished(s.ctx, ref(mail, "a"))), queue.ErrNotFound)
+	equal(s, "finished", s.finished(mail, queue.ListOptions{}), "a")
+	s.put(mail, "a", retain(minute)) // replaces an outcome that no sweep has deleted
+	s.complete(mail, "a", "")
+	s.deleteQueue(mail)
+	equal(s, "finished", s.finished("", queue.ListOptions{}), "")
+}
+
+func finishedOrder(s *fixture) {
+	s.configure(mail, queue.Settings{Retention: time.Hour})
+	s.puts(mail, "a", "b", "c", "d", "e")
+	s.put(desk, "x")
+	start := s.Now()
+	s.fail(s.load(mail, "d").Receipt, "no")
+	s.Advance(time.Second)
+	s.ack(s.load(mail, "b").Receipt)
+	s.must(errOf(s.Store.Cancel(s.ctx, ref(mail, "c"))))
+	s.Advance(time.Second)
+	s.fail(s.load(desk, "x").Receipt, "no")
+	s.Advance(time.Second)
+	s.fail(s.load(mail, "e").Receipt, "no")
+	s.ack(s.load(mail, "a").Receipt)
+
+	for _, c := range []struct {
+		name string
+		o    queue.ListOptions
+		want string
+	}{
+		{mail, queue.ListOptions{}, "e a c b d"},
+		{"", queue.ListOptions{}, "e a x c b d"},
+		{"", queue.ListOptions{State: queue.Failed}, "e x d"},
+		{mail, queue.ListOptions{State: queue.Completed}, "a b"},
+		{"", queue.ListOptions{Since: start.Add(time.Second), Until: start.Add(3 * time.Second)}, "x c b"},
+		{mail, queue.ListOptions{Since: start.Add(time.Second + time.Microsecond)}, "e a"},
+		{mail, queue.ListOptions{Until: time.UnixMilli(0)}, ""},
+	} {
+		equal(s, fmt.Sprintf("%q with %+v", c.name, c.o), s.finished(c.name, c.o), c.want)
+	}
+	s.reprocess("d")
+	s.must(s.Store.Purge(s.ctx, ref(mail, "e")))
+	equal(s, "after a reprocess and a purge", s.finished(mail, queue.ListOptions{}), "a c b")
+}
+
+func finishedByKind(s *fixture) {
+	for i, id := range strings.Fields("a b c d") {
+		s.put(mail, id, ofKind(fmt.Sprint("kind", i%2)))
+	}
+	s.fail(s.take(mail, "a").Receipt, "no")
+	s.fail(s.take(mail, "b").Receipt, "no")
+	o := queue.ListOptions{Kind: "kind1"}
+	live, err := s.Store.List(s.ctx, mail, o)
+	s.must(err)
+	failed, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{}, o)
+	s.must(err)
+	equal(s, "live, failed and finished", idsOf(live.Entries)+idsOf(failed.Entries)+s.finished(mail, o), "dbb")
+}
+
+// retainedFlow enqueues a parent that is retained and two children that are not.
+func (s *fixture) retainedFlow() queue.Ref {
+	s.Helper()
+	es, err := s.Store.EnqueueFlow(s.ctx, queue.Flow{
+		Queue: desk, Message: message("p", retain(minute)),
+		Children: []queue.Flow{{Queue: mail, Message: message("a")}, {Queue: mail, Message: message("b", retain(minute))}},
+	})
+	s.must(err)
+	return es[0].Ref()
+}
+
+// wantRetainedChildren checks the children of a parent until its retention ends.
+func (s *fixture) wantRetainedChildren(parent queue.Ref, want string) {
+	s.Helper()
+	s.reap(queue.ReapOptions{})
+	children, err := s.Store.Children(s.ctx, parent)
+	s.must(err)
+	equal(s, "children", fmt.Sprintf("%s %s %s", children[0].State, children[0].Result, children[1].State), want)
+	equal(s, "number of children", s.showFinished(parent).Children, 2)
+	equal(s, "parent", s.showFinished(ref(mail, "b")).Parent, parent)
+	s.Advance(minute)
+	s.reap(queue.ReapOptions{})
+	s.is(errOf(s.Store.Children(s.ctx, parent)), queue.ErrNotFound)
+}
+
+func finishedFlow(s *fixture) {
+	parent := s.retainedFlow()
+	s.complete(mail, "a", "1")
+	s.complete(mail, "b", "2")
+	s.complete(desk, "p", "")
+	s.wantRetainedChildren(parent, "completed 1 completed")
+}
+
+func finishedCancelledFlow(s *fixture) {
+	parent := s.retainedFlow()
+	r := s.take(mail, "a").Receipt
+	s.must(errOf(s.Store.Cancel(s.ctx, parent)))
+	s.must(s.Store.AckWithResult(s.ctx, r, []byte("1")))
+	s.wantRetainedChildren(parent, "completed 1 cancelled")
+}
+
+func finishedInvalid(s *fixture) {
+	for field, o := range map[string]queue.ListOptions{
+		"State": {State: queue.Ready},
+		"Kind":  {Kind: "\n"},
+		"Since": {Since: time.UnixMilli(-1)},
+		"Until": {Since: s.Now(), Until: s.Now().Add(-1)},
+	} {
+		e, ok := errors.AsType[*queue.FieldError](errOf(s.Store.ListFinished(s.ctx, mail, o)))
+		equal(s, "an error for "+field, ok && e.Field == field, true)
+	}
+	s.is(errOf(s.Store.ListFinished(s.ctx, mail, queue.ListOptions{After: "1,x,mail"})), queue.ErrInvalid)
+	s.is(errOf(s.Store.List(s.ctx, mail, queue.ListOptions{Since: s.Now()})), queue.ErrInvalid)
+}
