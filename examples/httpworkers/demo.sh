@@ -1,7 +1,8 @@
 #!/bin/sh
-# Serves a temporary store and gives each worker a message.
+# Serves a temporary store and gives the worker a message.
 set -eu
 cd "$(dirname "$0")"
+command -v python3 >/dev/null || { echo "this demo needs python3" >&2; exit 1; }
 . ../internal/demo.sh
 
 export HOLDFAST_STORE="$tmp/store"
@@ -12,16 +13,7 @@ pids=$!
 exec 3<"$tmp/out"
 read -r _ <&3 # the server is listening
 
-# try INTERPRETER SCRIPT runs a worker on a queue named after the interpreter.
-try() {
-	if ! command -v "$1" >/dev/null; then
-		echo "skipping $2: $1 is not installed"
-		return
-	fi
-	"$1" "$2" "$tmp/socket" "$tmp/token" "$1" &
-	pids="$! $pids"
-	result=$(holdfast enqueue "$1" '{"n":"9007199254740993"}' --wait --timeout 3m)
-	echo "$2: 9007199254740993 squared is $result"
-}
-try python3 worker.py
-try node worker.mjs
+python3 worker.py "$tmp/socket" "$tmp/token" squares &
+pids="$! $pids"
+result=$(holdfast enqueue squares '{"n":"9007199254740993"}' --wait --timeout 3m)
+echo "9007199254740993 squared is $result"

@@ -19,7 +19,6 @@ import (
 
 	"example.com/holdfast/examples/internal/exampletest"
 	"example.com/holdfast/internal/crashtest/leak"
-	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -27,37 +26,18 @@ func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
 const bigSquare = `"81129638414606699710187514626049"` // of 2^53 + 1
 
-func TestPython(t *testing.T) {
-	exampletest.Need(t, "python3")
-	f := start(t, "python3", "worker.py")
-	f.expect(f.enqueue(`{"n":9007199254740993}`), queue.Completed, bigSquare)
-	f.testWorker()
-}
-
-func TestNode(t *testing.T) {
-	needNode(t)
-	f := start(t, "node", "worker.mjs")
-	f.expect(f.enqueue(`{"n":9007199254740993}`), queue.Failed, "")
-	f.testWorker()
-}
-
 func TestDemo(t *testing.T) {
 	exampletest.Need(t, "python3")
-	needNode(t)
 	exampletest.InstallCommand(t)
-	if out := exampletest.Run(t, "./demo.sh"); strings.Count(out, bigSquare) != 2 {
-		t.Errorf("want a result from each worker, got:\n%s", out)
+	if out := exampletest.Run(t, "./demo.sh"); !strings.Contains(out, bigSquare) {
+		t.Errorf("want the worker's result, got:\n%s", out)
 	}
 }
 
-func needNode(t *testing.T) {
-	if exec.Command("node", "-e", "fetch").Run() != nil {
-		testrun.Skip(t, "needs Node 18 or later")
-	}
-}
-
-func (f *fixture) testWorker() {
-	t := f.t
+func TestPython(t *testing.T) {
+	exampletest.Need(t, "python3")
+	f := start(t)
+	f.expect(f.enqueue(`{"n":9007199254740993}`), queue.Completed, bigSquare)
 	f.expect(f.enqueue(`null`), queue.Failed, "")
 	for _, digits := range []int{9000, 40000} { // too large for a result, and for a request
 		f.expect(f.enqueue(`{"n":"`+strings.Repeat("9", digits)+`"}`), queue.Failed, "")
@@ -99,7 +79,7 @@ type fixture struct {
 	extends           atomic.Int64
 }
 
-func start(t *testing.T, interpreter, script string) *fixture {
+func start(t *testing.T) *fixture {
 	exampletest.InstallCommand(t)
 	f := &fixture{t: t, token: filepath.Join(t.TempDir(), "token")}
 	f.store, f.dir = exampletest.NewStore(t)
@@ -131,7 +111,7 @@ func start(t *testing.T, interpreter, script string) *fixture {
 	proxy.Start()
 	t.Cleanup(proxy.Close)
 	t.Setenv("LEASE_MS", "600") // a late extension is harmless, because nobody else claims
-	exampletest.Start(t, exec.Command(interpreter, script, socket, f.token, "q"))
+	exampletest.Start(t, exec.Command("python3", "worker.py", socket, f.token, "q"))
 	return f
 }
 

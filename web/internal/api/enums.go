@@ -20,7 +20,7 @@ var enums = map[string][]string{
 	"ErrorCode": errorCodes(),
 	"FindingCode": {
 		"unclaimed", "paused", "limited", "unreadable", "importing", "overdue_leases", "overdue_ticks", "unhandled_kind",
-		"suspect_clock", "low_space", "stuck_lock", "needs_recovery", "too_few_replicas", "unavailable",
+		"suspect_clock", "low_space", "stuck_lock", "needs_recovery", "too_few_replicas", "unavailable", "damaged_index",
 	},
 	"HistoryRange": {"hour", "day"},
 	"IfExists":     {"refuse", "keep", "replace"},

@@ -1,0 +1,182 @@
+import http from "node:http";
+import https from "node:https";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import type { Body, Gets, Posts, Query, Reply, Schemas } from "./api.js";
+import { checkRange, HoldfastError, isTransient } from "./errors.js";
+
+/** Says how to reach the server. Set either `socketPath` or `url`. */
+export interface ClientOptions {
+  /** The Unix socket of `holdfast serve`. Prefer it on the same machine. */
+  socketPath?: string;
+
+  /** The server's address with its path prefix, such as "https://example.com/jobs/". */
+  url?: string;
+
+  /** The bearer token. Surrounding white space is ignored. Default: none. */
+  token?: string;
+
+  /**
+   * For how many milliseconds enqueue and enqueueAndWait repeat a request while
+   * the server is unavailable. Workers never give up. Default: 60,000.
+   */
+  retryMs?: number;
+}
+
+export interface CallOptions {
+  /** Makes the call reject with the signal's reason. It may have taken effect. */
+  signal?: AbortSignal;
+}
+
+export const dayMs = 86_400_000;
+
+/** Longer than the 60 s that the server allows a store call. */
+export const requestTimeoutMs = 90_000;
+
+/** The time between long polls. A server that is shutting down answers them at once. */
+export const pollGapMs = 50;
+
+/** How long an aborted claim waits for an answer that may be on its way. */
+const hangUpMs = 2000;
+
+/** Errors of a request that cannot have reached the server. */
+const connectErrors = ["ECONNREFUSED", "ENOENT", "EACCES", "ENOTFOUND", "EAI_AGAIN"];
+
+/** A Connection sends single requests. */
+export class Connection {
+  readonly retryMs: number;
+  readonly #base: URL;
+  readonly #socketPath?: string;
+  readonly #headers: http.OutgoingHttpHeaders = { "Content-Type": "application/json" };
+  readonly #protocol: typeof http | typeof https;
+
+  // The server accepts 256 connections. Long polls have their own pools, so that
+  // they cannot delay a heartbeat or each other.
+  readonly #pools: Record<"claims" | "waits" | "others", http.Agent>;
+
+  constructor({ socketPath, url, token, retryMs = 60_000 }: ClientOptions) {
+    if (!socketPath === !url) throw new TypeError("set either socketPath or url");
+    checkRange("retryMs", retryMs, 0, 7 * dayMs);
+    this.retryMs = retryMs;
+    this.#socketPath = socketPath;
+    this.#base = new URL(url || "http://localhost");
+    if (!["http:", "https:"].includes(this.#base.protocol)) {
+      throw new TypeError("url must start with http:// or https://");
+    }
+    this.#base.pathname = this.#base.pathname.replace(/\/?$/, "/v1/");
+    if (token) this.#headers.Authorization = `Bearer ${token.trim()}`;
+
+    this.#protocol = this.#base.protocol === "https:" ? https : http;
+    const pool = (maxSockets: number) => new this.#protocol.Agent({ maxSockets, keepAlive: true, timeout: 5000 });
+    this.#pools = { claims: pool(Infinity), waits: pool(32), others: pool(32) };
+  }
+
+  get<Route extends keyof Gets>(route: Route, query: Query<Gets[Route]>, signal?: AbortSignal) {
+    const url = new URL(route, this.#base);
+    for (const [name, values] of Object.entries(query ?? {})) {
+      for (const value of [values ?? []].flat()) url.searchParams.append(name, String(value));
+    }
+    return this.#call(route, url, undefined, signal) as Promise<Reply<Gets[Route]>>;
+  }
+
+  post<Route extends keyof Posts>(route: Route, body: Body<Posts[Route]>, signal?: AbortSignal) {
+    const url = new URL(route, this.#base);
+    return this.#call(route, url, JSON.stringify(body), signal) as Promise<Reply<Posts[Route]>>;
+  }
+
+  async #call(route: string, url: URL, body: string | undefined, signal?: AbortSignal): Promise<unknown> {
+    signal?.throwIfAborted();
+    const request = this.#protocol.request(url, {
+      method: body === undefined ? "GET" : "POST",
+      headers: this.#headers,
+      socketPath: this.#socketPath,
+      agent: this.#pools[route === "claim" ? "claims" : route === "wait-outcome" ? "waits" : "others"],
+      timeout: requestTimeoutMs,
+    });
+    request.on("timeout", () => request.destroy(new Error(`no answer within ${requestTimeoutMs} ms`)));
+
+    let abort = () => {};
+    const answer = new Promise<{ status: number; content: string }>((resolve, reject) => {
+      abort = () => {
+        if (route === "claim" && request.writableFinished) return hangUp(request);
+        request.destroy();
+        reject(signal?.reason); // a request that is still queued in its pool emits no error
+      };
+      request.on("error", reject);
+      request.on("response", (response) => {
+        text(response).then((content) => resolve({ status: response.statusCode ?? 0, content }), reject);
+      });
+      request.end(body);
+    });
+    signal?.addEventListener("abort", abort);
+
+    const { status, content } = await answer
+      .catch((cause: NodeJS.ErrnoException) => {
+        signal?.throwIfAborted();
+        const uncertain = body !== undefined && !connectErrors.includes(cause.code ?? "");
+        throw new HoldfastError("unreachable", `${route}: ${cause.message || cause.code}`, { uncertain, cause });
+      })
+      .finally(() => signal?.removeEventListener("abort", abort));
+    return decode(route, status, content);
+  }
+}
+
+/**
+ * Closes only the sending side. The server stops waiting, but messages that it
+ * has already leased still arrive, so that the caller can release them.
+ */
+function hangUp(request: http.ClientRequest): void {
+  request.socket?.end();
+  setTimeout(() => request.destroy(), hangUpMs).unref();
+}
+
+function decode(route: string, status: number, content: string): unknown {
+  let body: Schemas["Error"] | undefined;
+  try {
+    body = JSON.parse(content);
+  } catch {
+    // Reported below. A proxy sends its own error pages.
+  }
+  if (status === 200 && body) return body;
+  if (typeof body?.code !== "string" || typeof body.error !== "string") {
+    const message = `${route}: status ${status} without a Holdfast response; check the url and any proxy`;
+    throw new HoldfastError("bad_response", message, { status, uncertain: status === 200 || status >= 500 });
+  }
+  throw new HoldfastError(body.code, `${route}: ${body.error}`, { status, body, uncertain: body.uncertain });
+}
+
+/**
+ * Calls send until it succeeds or throws an error that is not transient. It gives
+ * up limitMs after the first failure, or when signal aborts. send is told whether
+ * an earlier call may have taken effect.
+ */
+export async function repeat<T>(
+  send: (uncertain: boolean) => Promise<T>,
+  options: { limitMs: number; signal?: AbortSignal; onFailure?: (error: HoldfastError) => void },
+): Promise<T> {
+  const { limitMs, signal, onFailure } = options;
+  let uncertain = false;
+  let deadline: number | undefined;
+  for (let delay = 50; ; delay = Math.min(2 * delay, 2000)) {
+    try {
+      return await send(uncertain);
+    } catch (error) {
+      if (error instanceof HoldfastError) {
+        uncertain ||= error.uncertain;
+        error.uncertain = uncertain;
+      }
+      signal?.throwIfAborted();
+      deadline ??= Date.now() + limitMs;
+      if (!isTransient(error) || Date.now() >= deadline) throw error;
+      onFailure?.(error);
+    }
+    await pause(delay * (0.5 + Math.random() / 2), signal);
+    signal?.throwIfAborted();
+  }
+}
+
+/** Waits for ms milliseconds, or until signal aborts. It never rejects. */
+export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  await sleep(ms, undefined, { signal }).catch(() => {});
+}

@@ -1,0 +1,60 @@
+import type { ErrorCode, Ref, Schemas } from "./api.js";
+
+/** A request that was refused or got no answer. Check `code`; the text may change. */
+export class HoldfastError extends Error {
+  override readonly name = "HoldfastError";
+  readonly code: ErrorCode;
+
+  /** The HTTP status, if there was a response. */
+  readonly status?: number;
+
+  /** The server's response. Its `field` names an invalid argument. */
+  readonly body?: Schemas["Error"];
+
+  /** The request may have taken effect despite the error. */
+  uncertain: boolean;
+
+  /** Set by enqueueAndWait if the message was enqueued and only the wait failed. */
+  ref?: Ref;
+
+  constructor(
+    code: ErrorCode,
+    message: string,
+    details: { status?: number; body?: Schemas["Error"]; uncertain?: boolean; cause?: unknown } = {},
+  ) {
+    super(message, "cause" in details ? { cause: details.cause } : undefined);
+    this.code = code;
+    this.status = details.status;
+    this.body = details.body;
+    this.uncertain = details.uncertain ?? false;
+  }
+}
+
+/** Reports whether the same request may succeed once the server or its store is back. */
+export function isTransient(error: unknown): error is HoldfastError {
+  if (!(error instanceof HoldfastError)) return false;
+  return error.code === "unreachable" || [500, 502, 503, 504].includes(error.status ?? 0);
+}
+
+/** Reports whether a receipt is no longer valid. */
+export function isLost(error: unknown): error is HoldfastError {
+  return error instanceof HoldfastError && ["stale", "gone", "lost"].includes(error.code);
+}
+
+/** Throws a RangeError unless the option is an integer from low to high. */
+export function checkRange(name: string, value: number, low: number, high: number): void {
+  if (!Number.isInteger(value) || value < low || value > high) {
+    throw new RangeError(`${name} is ${value}, must be an integer from ${low} to ${high}`);
+  }
+}
+
+/**
+ * Throws unless the JSON text of value fits in limit bytes. The server may hang
+ * up on a request that is far too large, which would look like an outage.
+ */
+export function checkSize(name: string, value: unknown, limit: number): void {
+  const bytes = Buffer.byteLength(JSON.stringify(value) ?? "");
+  if (bytes > limit) {
+    throw new HoldfastError("too_large", `${name} is ${bytes} bytes of JSON, must be at most ${limit}`);
+  }
+}

@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+
+import { Client, type Interrupted, type Job, RetryAfter, Snooze } from "holdfast-client";
+
+import { type Fixture, gate, interruption, serverTest } from "./fixture.js";
+
+serverTest("what a handler throws decides what happens", async (f) => {
+  const thrown = [new Snooze(0), new RetryAfter(0, "busy"), new Error("fetch failed", { cause: "refused" })];
+  const seen: unknown[] = [];
+  f.work(
+    (job) => {
+      seen.push([job.failures, job.last_error]);
+      throw thrown[job.attempt - 1];
+    },
+    { maxFailures: 2 },
+  );
+  const { state, error } = await f.client.enqueueAndWait("q", { payload: null });
+  assert.deepEqual([state, error], ["failed", "fetch failed: refused"]);
+  assert.deepEqual(seen, [[0, undefined], [0, undefined], [1, "busy"]]);
+  assert.deepEqual(f.errors, thrown.slice(1));
+});
+
+serverTest("a result that cannot be stored fails the message at once", async (f) => {
+  const results = [1n, "x".repeat(1 << 20), JSON.parse("[".repeat(600) + "]".repeat(600))];
+  f.work<number>((job) => results[job.payload]);
+  for (const payload of results.keys()) {
+    const outcome = await f.client.enqueueAndWait("q", { payload });
+    assert.match(outcome.error!, /^the result cannot be stored: /);
+  }
+  assert.equal((await f.status()).counters.claimed, results.length);
+});
+
+serverTest("a worker claims no more than its concurrency, and renews its leases", async (f) => {
+  await f.client.post("enqueue-batch", { queue: "q", messages: Array(5).fill({ payload: 1 }) });
+  const finish = gate();
+  let renewals = 0;
+  const client = await f.proxied((route) => void (route === "extend" && renewals++));
+  f.work(() => finish.opened, { concurrency: 3, leaseMs: 3000 }, client);
+  await f.until(() => renewals >= 6);
+  assert.equal((await f.status()).ready, 2);
+  finish.open();
+  await f.until(async () => (await f.status()).counters.completed === 5);
+});
+
+serverTest("a busy worker still fires schedules", async (f) => {
+  await f.client.enqueue("q", { payload: 1 });
+  const started = gate();
+  f.work((job) => (started.open(), interruption(job.signal)), { leaseMs: 1000 });
+  await started.opened;
+  await f.client.post("set-periodic", { queue: "ticks", name: "t", every_ms: 1000, message: { payload: 1 } });
+  await f.until(async () => (await f.client.get("status")).queues.ticks!.counters.enqueued > 0);
+});
+
+/** Starts a job that runs until it is interrupted. */
+async function startEndless(f: Fixture) {
+  const ref = await f.client.enqueue("q", { payload: 1, retention_ms: 600_000 });
+  const started = gate<Job>();
+  const stop = f.work((job) => (started.open(job), interruption(job.signal)), { leaseMs: 3000 });
+  const job = await started.opened;
+  const code = interruption(job.signal).catch((reason: Interrupted) => reason.code);
+  return { ref, job, stop, code };
+}
+
+serverTest("cancelling a message aborts its signal", async (f) => {
+  const { ref, job, code } = await startEndless(f);
+  const { queue, id } = ref;
+  await job.setProgress({ done: 1 });
+  assert.deepEqual((await f.entry(ref)).progress, { done: 1 });
+  await f.client.post("cancel", { queue, id });
+  assert.equal(await code, "cancelled");
+  assert.equal((await f.client.post("wait-outcome", { queue, id })).state, "cancelled");
+});
+
+serverTest("losing the lease aborts the signal, and leaves the new lease alone", async (f) => {
+  const { ref, job, stop, code } = await startEndless(f);
+  f.command("reap", "--receipt", job.receipt); // blocks, so no renewal comes between these
+  f.command("claim", "q", "--lease", "10m");
+  assert.equal(await code, "lease_lost");
+  await assert.rejects(job.saveCheckpoint(1), { code: "stale" });
+  await stop();
+  const { state, attempts } = await f.entry(ref);
+  assert.deepEqual([state, attempts], ["processing", 2]);
+});
+
+serverTest("a stop lets running jobs finish and claims no more", async (f) => {
+  await f.client.post("enqueue-batch", { queue: "q", messages: Array(2).fill({ payload: 1 }) });
+  const started = gate();
+  const finish = gate();
+  const stop = f.work(
+    async (job) => {
+      started.open();
+      await finish.opened;
+      job.signal.throwIfAborted();
+    },
+    { drainMs: 600_000 },
+  );
+  await started.opened;
+  const stopped = stop();
+  await f.status();
+  finish.open();
+  await stopped;
+  const { ready, counters } = await f.status();
+  assert.deepEqual([ready, counters.claimed, counters.completed], [1, 1, 1]);
+});
+
+serverTest("after drainMs, a job is interrupted and released without a failure", async (f) => {
+  const { stop, code } = await startEndless(f);
+  await stop();
+  assert.equal(await code, "stopping");
+  const { ready, counters } = await f.status();
+  assert.deepEqual([ready, counters.released, counters.retried], [1, 1, 0]);
+});
+
+serverTest("a message that arrives during a stop is released", async (f) => {
+  await f.client.enqueue("q", { payload: 1 });
+  const stopped = gate<unknown>();
+  const client = await f.proxied((route) => void (route === "claim" && stopped.open(stop())));
+  const stop = f.work(() => {}, {}, client);
+  await stopped.opened;
+  const { ready, counters } = await f.status();
+  assert.deepEqual([ready, counters.released], [1, 1]);
+});
+
+serverTest("a stop does not wait for ever for a handler", async (f) => {
+  await f.client.enqueue("q", { payload: 1 });
+  const started = gate();
+  const stop = f.work(() => (started.open(), gate().opened), { graceMs: 0 });
+  await started.opened;
+  await assert.rejects(stop(), { code: "abandoned" });
+  assert.equal((await f.status()).counters.completed, 0);
+});
+
+serverTest("a worker that cannot work says so", async (f) => {
+  const stranger = new Client({ socketPath: f.socketPath, token: "wrong" });
+  await assert.rejects(stranger.work("q", () => {}), { code: "unauthorized" });
+  await assert.rejects(f.client.work("", () => {}), { code: "invalid_name" });
+  await assert.rejects(f.client.work("q", () => {}, { concurrency: 0 }), /concurrency is 0/);
+});
