@@ -11,6 +11,7 @@ import (
 type Blocker struct {
 	// Reason is the first of these codes that applies:
 	//
+	//	expired          it is past its NotAfter; the next claim or reap ends it
 	//	generation       Message is the older generation of its ID
 	//	children         Message is its first live child
 	//	unhandled_kind   the last worker had no handler for it
@@ -34,6 +35,8 @@ type Blocker struct {
 func (b Blocker) String() string {
 	message := b.Message.Queue + "/" + b.Message.ID
 	switch b.Reason {
+	case diag.BlockedByExpiry:
+		return "the next claim or reap, which ends it as expired"
 	case diag.BlockedByGeneration:
 		return "the older message with the same ID"
 	case diag.BlockedByChildren:

@@ -59,6 +59,21 @@
 // Keys, kinds, labels and header names are short text: at most 128 bytes of
 // UTF-8 without control characters.
 //
+// # Expiry
+//
+// A message with a [Message.NotAfter] or TTL is not delivered from that time on,
+// not even for a retry. The next claim or reap ends it as [Expired], whether it
+// is ready, scheduled or blocked, and whatever the queue's pause and limits.
+// Until then, reads still show it as pending. It uses no slot and no part of a
+// rate limit. It frees its keys, and for its parent it is a lost child.
+//
+// Reprocessing removes the time. So does the first checkpoint, because a job
+// that resumes has already started.
+//
+// If the clock may be wrong, the message fails instead, so that it can be
+// reprocessed. That happens if its time passed more than 30 days ago, or if the
+// time since boot shows that the clock has jumped past it.
+//
 // # Wrong clocks
 //
 // A tick, or the delay of a retry or snooze, that was computed at a time more

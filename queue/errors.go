@@ -66,6 +66,11 @@ var (
 	// ErrFull is returned when the store has no space for new work. Messages
 	// can still be settled.
 	ErrFull = errors.New("the store is full")
+
+	// ErrQueueFull is returned when an enqueue would exceed the queue's
+	// Settings.MaxPending. It does not match ErrFull. Nothing was changed, and the
+	// call can succeed once workers have claimed messages.
+	ErrQueueFull = errors.New("the queue is full")
 )
 
 // Errors from requesting a message by ID.

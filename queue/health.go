@@ -67,6 +67,7 @@ type Finding struct {
 	//	paused           the same, because the queue is paused
 	//	limited          the same, because of its concurrency limit
 	//	unreadable       the same, because the next one cannot be read
+	//	queue_full       a queue refuses enqueues because of its MaxPending
 	//	importing        an open import stops claims
 	//	overdue_leases   nobody has reaped expired leases
 	//	overdue_ticks    nobody has fired a due tick

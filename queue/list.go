@@ -20,6 +20,7 @@ type Entry struct {
 	Seq                   uint64 // position in enqueue order
 	EnqueuedAt            time.Time
 	NotBefore             time.Time // zero: none
+	NotAfter              time.Time // zero: none
 	Key                   string
 	Attempts              uint64
 	Uncounted             uint64
@@ -36,7 +37,7 @@ type Entry struct {
 	// Set in a [Flow].
 	Parent                 Ref
 	Children, LiveChildren int
-	LostChild              bool // a required child was cancelled or purged
+	LostChild              bool // a required child expired, or was cancelled or purged
 
 	// Blocker is set by Show on a pending message.
 	Blocker Blocker

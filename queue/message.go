@@ -28,14 +28,25 @@ type Message struct {
 	// clock. At most 100 years; it cannot be combined with NotBefore. Zero: at once.
 	Delay time.Duration
 
+	// NotAfter is the time from which no attempt may start, rounded up to a
+	// millisecond. A message that is pending then, or is returned later, ends as
+	// [Expired]; see "Expiry" in the package documentation. A running attempt is
+	// not interrupted. It must be later than NotBefore. Zero: never.
+	NotAfter time.Time
+
+	// TTL sets NotAfter to this long after the enqueue, by the store's clock. It
+	// must be longer than Delay and at most 100 years, and cannot be combined with
+	// NotAfter. Zero: none.
+	TTL time.Duration
+
 	// IfExists applies if the ID is already pending or processing, or the unique
 	// key is held. Zero: Refuse.
 	IfExists IfExists
 
 	// Unique is any text that identifies the work within its queue. The message
 	// holds it while it is live and for UniqueFor after its ack. Failing,
-	// cancelling, clearing or replacing the message frees it at once, except
-	// that the failed root of a [Flow] keeps it. Empty: none.
+	// cancelling, clearing or replacing the message frees it at once, as does its
+	// expiry. Only the failed root of a [Flow] keeps it. Empty: none.
 	//
 	// Another enqueue with a held key returns ErrDuplicate or, with Keep, the
 	// holder. Replace replaces a holder that was never claimed, whatever its ID.
@@ -218,6 +229,7 @@ type Returned struct {
 	Queue, ID  string
 	FailedName string    // set if the message reached the limit and failed
 	Cancelled  bool      // it was cancelled while processing, and has now ended
+	Expired    bool      // its NotAfter had passed, and it has now ended
 	NotBefore  time.Time // when it is due again; zero: at once
 	Attempt    uint64    // of the claim that ended
 

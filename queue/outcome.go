@@ -21,6 +21,7 @@ func (r Receipt) Ref() Ref { return Ref{r.Queue, r.ID, r.Generation} }
 const (
 	Completed State = "completed" // acked
 	Cancelled State = "cancelled" // cancelled, cleared or replaced
+	Expired   State = "expired"   // it was pending at Message.NotAfter
 	Unknown   State = "unknown"   // never enqueued, or its outcome is not retained
 )
 
@@ -31,14 +32,14 @@ func (s State) Live() bool { return s == Ready || s == Scheduled || s == Blocked
 //
 // A failure is known as long as the failed message is kept. Other outcomes are
 // known for Message.Retention or Settings.Retention after the message ended,
-// which by default is not at all.
+// which by default is not at all. An expiry is known for at least an hour.
 type Outcome struct {
 	Ref   Ref
 	State State
 
 	Progress   []byte    // Processing: the JSON value last reported, or nil
 	Result     []byte    // Completed: the JSON value of the ack, or nil
-	Error      string    // Failed: the last error. Cancelled: the reason
+	Error      string    // Failed: the last error. Cancelled, Expired: the reason
 	FailedName string    // Failed: empty once the message is purged
 	Namespace  string    // of FailedName
 	EndedAt    time.Time // zero while it is live or unknown

@@ -14,6 +14,17 @@ type Settings struct {
 	// payload and history; see Store.ListFinished. Zero: not at all.
 	Retention time.Duration
 
+	// MaxPending limits the pending messages. An enqueue that would exceed it
+	// returns [ErrQueueFull], and a batch, flow or update is then refused as a
+	// whole. Zero: no limit.
+	//
+	// Work that the store has already accepted is never refused, so the number
+	// can be higher. That covers retries, releases, reaps, reprocessing, periodic
+	// messages, imports, copies and restores, and the enqueues of an update that
+	// also acks a message, such as a handler's follow-ups. An enqueue that keeps
+	// or replaces a pending message adds none, and succeeds too.
+	MaxPending int
+
 	// Concurrency limits the messages in processing, including those with an
 	// expired lease that is not reaped yet. Zero: no limit.
 	Concurrency int
@@ -31,6 +42,7 @@ type Setting string
 // The settings that can be changed separately.
 const (
 	RetentionSetting   Setting = "retention"
+	MaxPendingSetting  Setting = "max_pending"
 	ConcurrencySetting Setting = "concurrency"
 	RateSetting        Setting = "rate" // Rate and Per
 )

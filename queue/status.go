@@ -67,7 +67,7 @@ func (q QueueStatus) Complete() bool { return q.Pending == 0 && q.Processing == 
 // Counters are totals over the life of a queue, committed together with the
 // changes that they count. They always satisfy:
 //
-//	Enqueued + Reprocessed - Superseded - Completed - Failed - Cleared - Cancelled = Pending + Processing
+//	Enqueued + Reprocessed - Superseded - Completed - Failed - Cleared - Cancelled - Expired = Pending + Processing
 //	Failed - Reprocessed - Purged = failed messages
 type Counters struct {
 	Enqueued    uint64 `json:"enqueued"`
@@ -81,6 +81,7 @@ type Counters struct {
 	Reprocessed uint64 `json:"reprocessed"`
 	Cleared     uint64 `json:"cleared"`
 	Cancelled   uint64 `json:"cancelled"`
+	Expired     uint64 `json:"expired"` // not started by their NotAfter
 	Purged      uint64 `json:"purged"`
 	Damaged     uint64 `json:"damaged"` // failed because of a damaged payload
 }

@@ -29,7 +29,7 @@ import (
 // call then waits for the commit and returns its result.
 type Store interface {
 	// Enqueue adds one message, and creates the queue if it is new. Errors:
-	// ErrDuplicate, ErrInvalid, ErrFull, *FailedFlowError.
+	// ErrDuplicate, ErrInvalid, ErrQueueFull, ErrFull, *FailedFlowError.
 	Enqueue(ctx context.Context, queue string, m Message) (Enqueued, error)
 
 	// EnqueueBatch adds the messages in order and in one commit. If any is
@@ -50,9 +50,9 @@ type Store interface {
 	// dead, or that has neither deadline nor holder. A takeover counts as a
 	// lease expiry.
 	//
-	// Errors: ErrNotFound, also if the message is cancelled; ErrLeased, also if
-	// another message of the key is leased; ErrWaiting; *DamagedError, after
-	// failing the message.
+	// Errors: ErrNotFound, also if the message is cancelled or past its NotAfter;
+	// ErrLeased, also if another message of the key is leased; ErrWaiting;
+	// *DamagedError, after failing the message.
 	Load(ctx context.Context, queue, id string, o LoadOptions) (Delivery, error)
 
 	// Ack removes a message as done.
@@ -110,9 +110,9 @@ type Store interface {
 	// MaxExpiries, fails under a free name.
 	//
 	// In further commits of bounded size, and for all queues, it fires due
-	// periodic messages, deletes expired outcomes, retained messages and unique
-	// keys, and finishes
-	// interrupted work on flows.
+	// periodic messages, ends messages that are past their NotAfter, deletes old
+	// outcomes, retained messages and unique keys, and finishes interrupted work
+	// on flows.
 	//
 	// With ReapOptions.Receipt it ends that lease whatever its deadline. Errors:
 	// ErrGone; ErrStale, also if the lease was already reaped.
@@ -130,8 +130,8 @@ type Store interface {
 
 	// NextDue is WaitDue without the wait. If WaitDue would return at once, ready
 	// is true and next is zero. Otherwise next is the earliest time, on the
-	// store's clock, at which a scheduled message or a tick is due, a pause ends or
-	// a rate limit allows a claim again. It is zero if there is no such time.
+	// store's clock, at which a scheduled message or a tick is due, a message
+	// expires, a pause ends or a rate limit allows a claim again. It is zero if there is no such time.
 	NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error)
 
 	// WaitCancelled blocks until some of 1 to 10,000 claims are cancelled or no
@@ -253,7 +253,8 @@ type Store interface {
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps
 	// the last error, the checkpoint, and the due time of a message that was never
-	// claimed.
+	// claimed. It removes the message's NotAfter.
+	//
 	// Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
 	// ErrDuplicate if another message holds its unique key.
 	//

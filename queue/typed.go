@@ -37,6 +37,8 @@ type EnqueueOptions struct {
 	Key       string
 	NotBefore time.Time
 	Delay     time.Duration
+	NotAfter  time.Time
+	TTL       time.Duration
 	IfExists  IfExists
 	Unique    string
 	UniqueFor time.Duration
@@ -96,6 +98,7 @@ func (q Queue[T]) Message(value T, o EnqueueOptions) Message {
 	}
 	return Message{
 		ID: o.ID, Payload: payload, Key: o.Key, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists,
+		NotAfter: o.NotAfter, TTL: o.TTL,
 		Unique: o.Unique, UniqueFor: o.UniqueFor, Priority: o.Priority, Retention: o.Retention, Kind: o.Kind, Headers: o.Headers,
 	}
 }

@@ -131,7 +131,7 @@ func (c CursorChange) change() Change         { return c }
 type Applied struct {
 	Enqueued Enqueued
 	Claimed  Claimed    // ClaimChange and LoadChange
-	Returned Returned   // RetryChange and ReapChange; for a ReleaseChange, only Cancelled
+	Returned Returned   // RetryChange and ReapChange; for a ReleaseChange, only Cancelled, Expired and FailedName
 	Deadline time.Time  // ExtendChange; zero: no deadline
 	Failed   string     // FailChange: the failed name
 	Flow     []Enqueued // Flow

@@ -52,6 +52,7 @@ func (w *worker) batchCommitted(b *batch, outcomes []queue.Applied, began mark) 
 	}
 	w.claimLimit = min(2*w.claimLimit, w.o.Concurrency)
 	w.isolation.pauseUntil = time.Time{}
+	w.finishMore() // a handler may have asked for a pause
 	first := len(w.jobs)
 	for i, s := range b.shares {
 		w.claimed(s, outcomes[b.claims+i].Claimed, began)

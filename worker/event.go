@@ -14,8 +14,8 @@ import (
 type EventKind string
 
 // Message events. Each claim ends with exactly one of acked, discarded,
-// retried, failed, snoozed, unhandled, released, cancelled, lost and unsettled.
-// Panicked and stuck may precede that event.
+// retried, failed, snoozed, paused, unhandled, released, cancelled, expired, lost
+// and unsettled. Panicked and stuck may precede that event.
 const (
 	EventClaimed   EventKind = "claimed"
 	EventAcked     EventKind = "acked"
@@ -23,9 +23,11 @@ const (
 	EventRetried   EventKind = "retried"   // see Err and Delay
 	EventFailed    EventKind = "failed"    // kept under FailedName
 	EventSnoozed   EventKind = "snoozed"   // see Delay
+	EventPaused    EventKind = "paused"    // released, and its queue or group is paused for Delay
 	EventUnhandled EventKind = "unhandled" // released for Delay after [ErrUnknownKind]
-	EventReleased  EventKind = "released"  // during shutdown, or so that a message can run alone
+	EventReleased  EventKind = "released"  // during shutdown, for a pause, or so that a message can run alone
 	EventCancelled EventKind = "cancelled" // by Store.Cancel
+	EventExpired   EventKind = "expired"   // returned after its NotAfter
 	EventLost      EventKind = "lost"      // the worker no longer owns the claim
 	EventUnsettled EventKind = "unsettled" // the worker stopped before it could settle
 	EventPanicked  EventKind = "panicked"  // or called runtime.Goexit; Err is a *PanicError
@@ -141,14 +143,14 @@ func (e Event) level() slog.Level {
 			return slog.LevelInfo
 		}
 		return slog.LevelWarn
-	case eventDropped, eventJumped, EventUnhandled, eventAlone, eventPostponed, eventStoreSlow:
+	case EventExpired, eventDropped, eventJumped, EventUnhandled, eventAlone, eventPostponed, eventStoreSlow:
 		return slog.LevelWarn
 	case EventReaped:
 		if e.FailedName != "" {
 			return slog.LevelError
 		}
 		return slog.LevelWarn
-	case EventRetried, EventDiscarded, EventCancelled, eventDraining, eventStoreAnswered:
+	case EventRetried, EventPaused, EventDiscarded, EventCancelled, eventDraining, eventStoreAnswered:
 		return slog.LevelInfo
 	}
 	return slog.LevelDebug

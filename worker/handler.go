@@ -16,14 +16,16 @@ import (
 //	an ordinary error    retry after a backoff; fail at MaxFailures
 //	RetryAfter(d, err)   retry after exactly d; fail at MaxFailures
 //	Snooze(d)            deliver again after d without counting a failure
+//	PauseGroup(d)        return it without counting a failure, and pause its group for d
+//	PauseQueue(d)        the same, but pause its queue
 //	ErrUnknownKind       leave it to another worker without counting a failure
 //	Fail(err)            fail at once
 //	Discard(reason)      delete, and report it as discarded
 //
 // Only nil is success. The errors above may be wrapped, and the outermost one
 // counts. Among joined errors the most severe counts, in the order Fail,
-// RetryAfter, ordinary error, ErrUnknownKind, Snooze, Discard, so a join never
-// hides a failure.
+// RetryAfter, ordinary error, ErrUnknownKind, a pause, Snooze, Discard, so a join
+// never hides a failure.
 //
 // A panic or runtime.Goexit is an ordinary error. The error's text, cut at 1 KiB,
 // is stored as the message's last error: keep payloads and secrets out of it.
@@ -81,10 +83,12 @@ func severity(a directive) int {
 		return 1
 	case unknownKind:
 		return -1
-	case snooze:
+	case pause:
 		return -2
-	case discard:
+	case snooze:
 		return -3
+	case discard:
+		return -4
 	}
 	return 0
 }

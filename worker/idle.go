@@ -22,8 +22,8 @@ import (
 // schedules add messages as fast as it handles them.
 //
 // It differs from Run in two more ways, which make sure that it ends. A message
-// that has snoozed is not handled again in the same call. And StoreFailures also
-// limits the failures that Run waits out, such as an unreachable server.
+// that has snoozed or paused is not handled again in the same call. And
+// StoreFailures also limits the failures that Run waits out, such as an unreachable server.
 func RunUntilIdle[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) (next time.Time, err error) {
 	p := NewPool(q.Store(), o)
 	Add(p, q, h, Options{})
@@ -89,7 +89,7 @@ func (w *worker) checkedIdle(ready bool, err error) {
 
 // noteSnooze records a handler's verdict for snoozeAgain.
 func (w *worker) noteSnooze(m *job, v verdict) {
-	if w.untilIdle != nil && v.action == ActionSnooze {
+	if w.untilIdle != nil && (v.action == ActionSnooze || v.action == ActionPause) {
 		w.untilIdle.snoozed[m.d.Receipt.Ref()] = true
 	}
 }

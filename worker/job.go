@@ -96,6 +96,11 @@ func (w *worker) finish(m *job, v verdict) {
 	}
 	m.running = false
 	m.settleAs(v, w.o.hooks)
+	for _, other := range w.jobs {
+		if other.held {
+			w.releaseIfPaused(other)
+		}
+	}
 }
 
 // settleAs sets the verdict for the next commit.

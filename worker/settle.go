@@ -34,6 +34,8 @@ func (w *worker) settled(m *job, r queue.Returned) {
 		e.Kind = EventDiscarded
 	case ActionSnooze:
 		e.Kind = EventSnoozed
+	case ActionPause:
+		e.Kind = EventPaused
 	case ActionUnhandled:
 		e.Kind = EventUnhandled
 	case ActionRelease:
@@ -41,11 +43,15 @@ func (w *worker) settled(m *job, r queue.Returned) {
 	case ActionRetry, ActionFail:
 		e.Kind = EventRetried
 		e.Failures++
+	}
+	if r.FailedName != "" || m.uncertain && v.action == ActionFail {
+		e.Kind = EventFailed
 		e.FailedName = r.FailedName
-		if e.FailedName != "" || m.uncertain && v.action == ActionFail {
-			e.Kind = EventFailed
-			e.Delay = 0
-		}
+		e.Delay = 0
+	}
+	if r.Expired {
+		e.Kind = EventExpired
+		e.Delay = 0
 	}
 	if r.Cancelled || m.cancelling && !v.acks() { // r is empty after an uncertain commit
 		e.Kind = EventCancelled

@@ -96,6 +96,7 @@ func (w *worker) dispatch(jobs []*job) {
 		switch {
 		case w.phase != running:
 			w.release(m, ErrDraining)
+		case w.releaseIfPaused(m):
 		case w.snoozeAgain(m):
 		case first < 0:
 			w.start(m)

@@ -31,8 +31,8 @@ type TryOptions struct {
 type Result struct {
 	Action Action
 
-	// DelayMin and DelayMax are the inclusive range of the delay. Both are zero
-	// for ActionFail.
+	// DelayMin and DelayMax are the inclusive range of the delay, or the length of
+	// the pause. Both are zero for ActionFail.
 	DelayMin, DelayMax time.Duration
 
 	Cause string // the last error that would be stored, if any
@@ -40,7 +40,8 @@ type Result struct {
 	Value    []byte // the JSON result for ActionAck, if any
 	Progress []byte // the JSON progress last reported, if any
 
-	// Changes are the follow-ups for ActionAck. A real store might refuse them.
+	// Changes are the follow-ups for ActionAck, or the queue.PauseChange for
+	// ActionPause. A real store might refuse them.
 	Changes []queue.Change
 
 	// Err is the handler's error, a *PanicError, or the reason why the

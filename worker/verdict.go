@@ -22,7 +22,8 @@ const (
 	ActionRetry   Action = "retry"   // returned, counting a failure
 	ActionFail    Action = "fail"    // kept as a failed message
 	ActionSnooze  Action = "snooze"  // returned with a delay, not counting a failure
-	ActionRelease Action = "release" // returned during shutdown or for eventAlone, not counting a failure
+	ActionPause   Action = "pause"   // returned with a pause of its queue or group, not counting a failure
+	ActionRelease Action = "release" // returned during shutdown or before its handler started, not counting a failure
 	ActionCancel  Action = "cancel"  // ended as cancelled, after Store.Cancel
 
 	ActionUnhandled Action = "unhandled" // returned after [ErrUnknownKind], not counting a failure
@@ -37,7 +38,8 @@ type verdict struct {
 	cause       string         // stored as the last error
 	err         error          // what the handler returned, or the *PanicError
 	panicked    bool           // or called Goexit
-	followUps   []queue.Change // committed with the ack
+	followUps   []queue.Change // committed with the settlement
+	pausesGroup bool           // for ActionPause
 	result      []byte         // committed with the ack
 }
 
@@ -64,7 +66,7 @@ func verdictFor(ctx context.Context, err error, d *queue.Delivery, p RetryPolicy
 	if counted := failures + d.Expiries + 1; d.Attempt() > counted {
 		v.uncounted = d.Attempt() - counted
 	}
-	return v.directed(ctx).capped(failures)
+	return v.directed(ctx).capped(failures).withPause(d)
 }
 
 // ActionFor returns the action that a handler with the context ctx requests by
@@ -134,6 +136,8 @@ func (v verdict) change(r queue.Receipt, delay time.Duration) queue.Change {
 	switch v.action {
 	case ActionAck, ActionDiscard:
 		return queue.AckChange{Receipt: r, Result: v.result}
+	case ActionPause: // the pause is the delay, so that Resume can end it
+		return queue.ReleaseChange{Receipt: r}
 	case ActionSnooze, ActionRelease, ActionCancel, ActionUnhandled:
 		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: delay, Unhandled: v.action == ActionUnhandled}}
 	}

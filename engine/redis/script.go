@@ -16,7 +16,7 @@ var luaFiles embed.FS
 // fileOrder lists the files. Each may use the local names of those before it. The
 // files in brackets are the body of the function defineRest (see lua/tx.lua).
 const fileOrder = `tx record index tables keys slot schedule lease enqueue claim settle checkpoint
-	[ meta note failed reap remove outcome unique cancel flow limit pause periodic clock status blocker facts list
+	[ meta note failed reap remove outcome unique cancel flow expire limit pause periodic clock status blocker facts list
 	history retain finished check transfer ]
 	store_change store`
 

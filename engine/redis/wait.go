@@ -101,7 +101,11 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 		return out, err
 	}
 	ref = out.Ref
-	err = s.r.conn.Wait(ctx, notificationFilter([]string{ref.Generation}, ended), func() (done bool, _ time.Duration, err error) {
+	err = s.r.conn.Wait(ctx, notificationFilter([]string{ref.Generation}, ended), func() (done bool, again time.Duration, err error) {
+		// If this client cannot end late messages, it waits for one that can.
+		if next, err := core.ExpireLate(ctx, s.r); err == nil {
+			again = next
+		}
 		call := core.Call{Name: "outcome", Args: []any{ref}, Result: &out}
 		if out.State.Live() {
 			err = s.r.read(ctx, call, false) // a confirmed read may write
@@ -109,7 +113,7 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 		if err == nil && !out.State.Live() {
 			err = s.r.read(ctx, call, true)
 		}
-		return !out.State.Live(), 0, err
+		return !out.State.Live(), again, err
 	})
 	if err != nil {
 		return queue.Outcome{}, err

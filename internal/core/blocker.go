@@ -12,6 +12,8 @@ func (q *queueTx) blocker(id string, s Slot, m *Message) queue.Blocker {
 	switch {
 	case m.leased():
 		return queue.Blocker{}
+	case q.tx.late(m):
+		return queue.Blocker{Reason: diag.BlockedByExpiry}
 	case m != s.front():
 		return queue.Blocker{Reason: diag.BlockedByGeneration, Message: queue.Ref{Queue: q.name, ID: id, Generation: s.front().Generation}}
 	case m.waiting():

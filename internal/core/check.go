@@ -87,7 +87,7 @@ func (tx *Tx) Check() error {
 			countsOf(name).Periodic++
 		case string:
 			switch table, _, _ := strings.Cut(key, " "); table {
-			case delayIndex, expiryIndex, planIndex, tickIndex:
+			case delayIndex, notAfterIndex, expiryIndex, planIndex, tickIndex:
 				name = queueOf(indexEntry{key: key})
 			case recentIndex:
 				name = queueOfFinished(key)
@@ -125,7 +125,7 @@ func (tx *Tx) Check() error {
 		n := *countsOf(name)
 		c := q.Counters
 		if q.Counts != n || uint64(n.Failed) != c.Failed-c.Reprocessed-c.Purged ||
-			uint64(n.pending()+n.Processing) != c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared-c.Cancelled {
+			uint64(n.pending()+n.Processing) != c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared-c.Cancelled-c.Expired {
 			return inconsistent("queue %s holds %+v, but its counts are %+v and its counters %+v", name, n, q.Counts, c)
 		}
 	}

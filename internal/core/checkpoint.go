@@ -19,7 +19,8 @@ func (tx *Tx) saveCheckpoint(r queue.Receipt, checkpoint []byte) error {
 			return nil
 		}
 	}
-	m := s.Claimed.edited(func(x *Meta) {
+	// A job that resumes has started in time.
+	m := s.Claimed.withoutNotAfter().edited(func(x *Meta) {
 		x.Checkpoint = newPayload(checkpoint)
 		// The expiry of this attempt counts, whether it comes before or after.
 		x.UncountedExpiries = unreaped(*s.Claimed).Expiries

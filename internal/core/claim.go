@@ -21,6 +21,7 @@ const MaxDamaged = 1000
 func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more bool) {
 	q := tx.writable(name)
 	q.awaitTick()
+	q.expireFirst()
 	allowed, _ := q.allowance()
 	o.Max = min(o.Max, allowed)
 	if q.paused() || o.Max == 0 {
@@ -49,6 +50,10 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 		id := candidates[0].id
 		s, m := q.resolve(candidates[0])
 		if q.finishIfCancelled(id, s) { // a copy has dropped its lease
+			return out, true
+		}
+		if tx.late(m) { // expireFirst has not reached it
+			q.endLate(id, s, m)
 			return out, true
 		}
 		prioritized := m.meta().Priority > 0
@@ -134,6 +139,8 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 	switch m := s.front(); {
 	case m == nil || m.meta().Cancelled:
 		return out, notFound(name, id)
+	case tx.late(m) && !m.leased():
+		return out, tooLate(name, id, m.Meta.NotAfter)
 	case m.waiting():
 		return out, childrenLive(name, id, m.Meta.LiveChildren)
 	case m.leased():
@@ -143,6 +150,9 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 		}
 		if cause == "" && (m.Lease.Deadline != 0 || m.Lease.Holder != "") {
 			return out, messageLeased(name, id, m.Attempts, m.Lease)
+		}
+		if tx.late(m) {
+			return out, tooLate(name, id, m.Meta.NotAfter)
 		}
 		q.recordAttempt(id, m, reaped, reapErrors[cmp.Or(cause, diag.ByOperator)])
 	case q.keyLeased(m.Key):

@@ -13,7 +13,11 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 	result := func(id, generation string, kept bool) (queue.Enqueued, error) {
 		return queue.Enqueued{Queue: name, ID: id, Generation: generation, Revision: tx.Revision(), Kept: kept}, nil
 	}
+	if flow.Parent.ID == "" { // a flow must be complete before any part of it ends
+		q.expireFirst()
+	}
 	q.cancelDoomed(in)
+	pending := q.Counts.pending()
 	if owner, held := q.uniqueOwner(in.Unique); held {
 		err := q.checkFailedRoot(owner.ID, owner.Generation)
 		switch {
@@ -50,6 +54,10 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 		q.finish(in.ID, s, s.Pending, &q.Counters.Superseded, cancelled(byReplace))
 		s = q.slot(in.ID)
 	}
+	// After a Replace there are fewer than before, and the new message adds none.
+	if limit := q.Settings.MaxPending; limit != 0 && !tx.uncapped && q.Counts.pending() >= max(limit, pending) {
+		return queue.Enqueued{}, queueFull(name, limit)
+	}
 	m := q.newMessage(in.Payload)
 	m.Key = in.Key
 	m.NotBefore = tx.Now.after(in.Delay)
@@ -57,6 +65,7 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 	if !in.NotBefore.IsZero() {
 		m.NotBefore = roundUp(in.NotBefore)
 	}
+	tx.setNotAfter(m, in)
 	q.putSlot(in.ID, s, Slot{m, s.Claimed})
 	q.takeUnique(in.ID, m)
 	return result(in.ID, m.Generation, false)

@@ -115,7 +115,7 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 	if s.Claimed != nil {
 		return inFlight(f.Queue, f.ID)
 	}
-	m := *f.Message
+	m := *f.Message.withoutNotAfter() // or reprocessing could only expire it
 	if n := m.meta().FailedChildren; n > 0 {
 		return childrenFailed(f.Queue, f.ID, n)
 	}

@@ -74,6 +74,13 @@ func (j judge) tick(t DueTick) {
 func (j judge) queue(q QueueFacts) {
 	j.waiting(q)
 	j.leases(q)
+	if limit := q.Status.Settings.MaxPending; limit > 0 && q.Status.Pending >= uint64(limit) {
+		j.Add(queue.Finding{
+			Code: diag.FindingQueueFull, Severity: queue.Warning, Queue: q.Name,
+			Detail: fmt.Sprintf("enqueues are refused because the queue has %s and allows %d", counted(q.Status.Pending, "pending message"), limit),
+			Remedy: "add workers, or raise the limit: holdfast set --queue " + q.Name + " max_pending=N",
+		})
+	}
 	if q.Unhandled > 0 {
 		kinds := make([]string, min(len(q.Kinds), 5))
 		for i := range kinds {

@@ -154,8 +154,11 @@ func (q *queueTx) childEnded(m *Message, n OutcomeNote) {
 	failed := *parent
 	ref := m.Meta.Parent
 	failed.LastError = fmt.Sprintf("child %s/%s was %s", q.name, n.ID, n.Error)
-	if n.State == queue.Failed {
+	switch n.State {
+	case queue.Failed:
 		failed.LastError = fmt.Sprintf("child %s/%s failed: %s", q.name, n.ID, n.Error)
+	case queue.Expired:
+		failed.LastError = fmt.Sprintf("child %s/%s %s", q.name, n.ID, n.Error)
 	}
 	failed.LastError = rules.CutError(failed.LastError)
 	pq := q.tx.queue(ref.Queue)

@@ -43,6 +43,7 @@ const (
 	priorityIndex  = "priority"  // QUEUE RANK SEQ: ready, with a priority of MaxPriority-RANK > 0
 	unhandledIndex = "unhandled" // QUEUE SEQ: released as unhandled
 	delayIndex     = "delay"     // TIME QUEUE SEQ: scheduled, by DelayedAt
+	notAfterIndex  = "notafter"  // TIME QUEUE SEQ: pending, by NotAfter
 
 	// The value of these is NAME.
 	expiryIndex = "expiry" // TIME QUEUE NAME: notes that expire
@@ -125,6 +126,9 @@ func indexKeys(keys []string, name string, s Slot) []string {
 		}
 		if m.State == queue.Scheduled && m.DelayedAt != 0 {
 			keys = append(keys, timeKey(delayIndex, m.DelayedAt, name, seq))
+		}
+		if m.expiring() {
+			keys = append(keys, timeKey(notAfterIndex, m.Meta.NotAfter, name, seq))
 		}
 		if m.Returned == unhandled {
 			keys = append(keys, prefix(unhandledIndex, name)+seq)

@@ -10,13 +10,14 @@ import (
 // Settings is the stored form of queue.Settings, with milliseconds.
 type Settings struct {
 	Retention   int64 `json:"retention,omitzero"`
+	MaxPending  int64 `json:"max_pending,omitzero"`
 	Concurrency int64 `json:"concurrency,omitzero"`
 	Rate        int64 `json:"rate,omitzero"`
 	Per         int64 `json:"per,omitzero"`
 }
 
 func (s Settings) public() queue.Settings {
-	return queue.Settings{Retention: duration(s.Retention), Concurrency: int(s.Concurrency), Rate: int(s.Rate), Per: duration(s.Per)}
+	return queue.Settings{Retention: duration(s.Retention), MaxPending: int(s.MaxPending), Concurrency: int(s.Concurrency), Rate: int(s.Rate), Per: duration(s.Per)}
 }
 
 func (q *Queue) setSettings(s Settings, only []queue.Setting) {
@@ -24,6 +25,8 @@ func (q *Queue) setSettings(s Settings, only []queue.Setting) {
 		switch setting {
 		case queue.RetentionSetting:
 			q.Settings.Retention = s.Retention
+		case queue.MaxPendingSetting:
+			q.Settings.MaxPending = s.MaxPending
 		case queue.ConcurrencySetting:
 			q.Settings.Concurrency = s.Concurrency
 		case queue.RateSetting:

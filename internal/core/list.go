@@ -27,6 +27,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 		PayloadBytes: m.Payload.Size, Location: m.Payload.Object, Returned: m.Returned,
 	}
 	x := m.meta()
+	e.NotAfter = optionalTime(x.NotAfter)
 	e.Kind = x.Kind
 	e.Headers = maps.Clone(x.Headers)
 	e.Priority = x.Priority

@@ -21,6 +21,13 @@ type Meta struct {
 	Awaited   bool              `json:"awaited,omitzero"`    // by WaitOutcome
 	Cancelled bool              `json:"cancelled,omitzero"`  // while it was leased
 
+	// NotAfter is the time from which no attempt may start. BootNotAfter is the
+	// same time on the boot clock of the enqueue, if the engine has one.
+	NotAfter     int64  `json:"not_after,omitzero"`
+	BootID       string `json:"boot,omitzero"`
+	BootNotAfter int64  `json:"boot_not_after,omitzero"`
+	TTL          int64  `json:"ttl,omitzero"` // only in a periodic record
+
 	// UnhandledSince is the first of the latest releases for lack of a handler.
 	UnhandledSince int64 `json:"unhandled_since,omitzero"`
 
@@ -57,7 +64,8 @@ func (m *Message) edited(edit func(*Meta)) *Message {
 func newMeta(in queue.Message, x Meta) *Meta {
 	plain := in.Kind == "" && len(in.Headers) == 0 && in.Priority == 0 && in.Retention == 0 && in.Unique == ""
 	inFlow := x.Children != 0 || x.Parent.ID != ""
-	if plain && !inFlow {
+	expires := in.TTL != 0 || !in.NotAfter.IsZero() // the caller stores that
+	if plain && !inFlow && !expires {
 		return nil
 	}
 	x.Kind = in.Kind
@@ -80,7 +88,7 @@ func (x *Meta) valid() bool {
 		return true
 	case x.Priority < 0 || x.Priority > rules.MaxPriority:
 		return false
-	case x.Retention < 0 || x.UniqueFor < 0:
+	case x.Retention < 0 || x.UniqueFor < 0 || x.NotAfter < 0 || x.TTL < 0:
 		return false
 	case x.Checkpoint != nil && !x.Checkpoint.valid():
 		return false

@@ -234,9 +234,12 @@ func (q *queueTx) names(table, start string, limit int) (names []string) {
 	return names
 }
 
-// sweep deletes some expired notes and does the work that they mark. It reports
-// whether none is left.
+// sweep ends some late messages, deletes some expired notes and does the work that
+// they mark. It reports whether none is left.
 func (tx *Tx) sweep() (done bool) {
+	if tx.expireSome() {
+		return false
+	}
 	for range removeStep {
 		due := tx.dueEntries(expiryIndex, 1)
 		if due == nil {

@@ -89,6 +89,9 @@ func (q *queueTx) retained(m *Message, n OutcomeNote) OutcomeNote {
 	if m.meta().Awaited {
 		retention = max(retention, rules.WaitRetention.Milliseconds())
 	}
+	if n.State == queue.Expired { // nobody has asked for this, so it must be visible
+		retention = max(retention, rules.ExpiredRetention.Milliseconds())
+	}
 	n.Expires = n.EndedAt + retention
 	if retention == 0 || n.Expires <= q.tx.Now.Millis() || q.Removal == deleteQueue {
 		return OutcomeNote{}

@@ -49,7 +49,7 @@ func (p Periodic) message() queue.Message {
 	x := cmp.Or(p.Meta, &noMeta)
 	return queue.Message{
 		ID: p.ID, Key: p.Key, Payload: []byte(p.Payload),
-		Kind: x.Kind, Headers: maps.Clone(x.Headers), Priority: x.Priority, Retention: duration(x.Retention),
+		Kind: x.Kind, Headers: maps.Clone(x.Headers), Priority: x.Priority, Retention: duration(x.Retention), TTL: duration(x.TTL),
 	}
 }
 
@@ -179,10 +179,11 @@ func (q *queueTx) awaitTick() {
 
 // Maintenance is the work that is due at the store's time Now.
 type Maintenance struct {
-	Now      int64
-	Next     int64 // of the earliest tick, or 0
-	Sweep    bool
-	Periodic []NamedPeriodic // at most maxTicks
+	Now        int64
+	Next       int64 // of the earliest tick, or 0
+	NextExpiry int64 // earliest NotAfter, or 0
+	Sweep      bool
+	Periodic   []NamedPeriodic // at most maxTicks
 
 	MisdatedTicks  []NamedPeriodic // at most maxTicks
 	MisdatedDelays bool
@@ -191,7 +192,8 @@ type Maintenance struct {
 const maxTicks = 256
 
 func (tx *Tx) maintenance() Maintenance {
-	out := Maintenance{Now: tx.Now.Millis(), Next: tx.nextTick(), Sweep: tx.dueEntries(expiryIndex, 1) != nil}
+	out := Maintenance{Now: tx.Now.Millis(), Next: tx.nextTick(), NextExpiry: tx.nextExpiry()}
+	out.Sweep = tx.dueEntries(expiryIndex, 1) != nil || out.NextExpiry != 0 && out.NextExpiry <= out.Now
 	for _, e := range tx.dueEntries(tickIndex, maxTicks) {
 		out.Periodic = append(out.Periodic, tx.resolvePeriodic(e))
 	}
@@ -252,6 +254,7 @@ func (q *queueTx) enqueuePeriodic(p Periodic, id string) (Periodic, queue.Enqueu
 	m := p.message()
 	m.ID = cmp.Or(m.ID, id)
 	m.IfExists = queue.Keep
+	q.tx.uncapped = true
 	e, err := q.tx.enqueue(q.name, m, Meta{})
 	abortIf(err)
 	p.LastID = e.ID
@@ -267,7 +270,7 @@ func (q *queueTx) lastTickWaits(p Periodic) bool {
 		return false
 	}
 	for _, m := range q.slot(p.LastID).selected(p.LastGeneration) {
-		return m.Attempts == 0 || m.Returned == released || m.Returned == unhandled
+		return !q.tx.late(m) && (m.Attempts == 0 || m.Returned == released || m.Returned == unhandled)
 	}
 	return false
 }

@@ -48,6 +48,7 @@ type Counts struct {
 	Failed     int64 `json:"failed,omitzero"`
 
 	Waiting  int64 `json:"waiting,omitzero"`  // blocked parents with live children
+	Expiring int64 `json:"expiring,omitzero"` // pending with a NotAfter
 	Periodic int64 `json:"periodic,omitzero"` // records in periodicTable
 
 	Bytes       int64 `json:"bytes,omitzero"` // of the payloads of live messages
@@ -76,6 +77,9 @@ func (c *Counts) add(m *Message, n int64) {
 	*c.of(m.State) += n
 	if m.State == queue.Blocked && m.waiting() {
 		c.Waiting += n
+	}
+	if m.expiring() {
+		c.Expiring += n
 	}
 	if m.State == queue.Failed {
 		c.FailedBytes += n * m.Payload.Size
@@ -193,7 +197,7 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 	case createdKey:
 		return decode(unmarshal, func(at int64) bool { return at > 0 })
 	case copyKey, importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex,
-		priorityIndex, unhandledIndex, delayIndex, expiryIndex, endedIndex, recentIndex, tickIndex, planIndex:
+		priorityIndex, unhandledIndex, delayIndex, notAfterIndex, expiryIndex, endedIndex, recentIndex, tickIndex, planIndex:
 		return decode(unmarshal, func(name string) bool { return name != "" })
 	}
 	return nil, errors.New("unknown table")

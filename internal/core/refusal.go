@@ -32,6 +32,8 @@ func Refusals() map[string]any {
 		"childrenFailed":    childrenFailed,
 		"childLost":         childLost,
 		"flowFailed":        flowFailed,
+		"queueFull":         queueFull,
+		"tooLate":           tooLate,
 		"tooManyPeriodic":   tooManyPeriodic,
 		"unfinishedRemoval": unfinishedRemoval,
 		"tickPending":       func() error { return tickPending{} },
@@ -65,6 +67,14 @@ func childLost(name, id string) error {
 
 func flowFailed(root queue.Ref, namespace, failedName string) error {
 	return &queue.FailedFlowError{Root: root, Namespace: namespace, FailedName: failedName}
+}
+
+func queueFull(name string, limit int64) error {
+	return fmt.Errorf("queue %s allows %d pending messages; try again later, enqueue fewer at once or raise the limit: %w", name, limit, queue.ErrQueueFull)
+}
+
+func tooLate(name, id string, notAfter int64) error {
+	return fmt.Errorf("%s/%s expired at %s: %w", name, id, timeText(notAfter), queue.ErrNotFound)
 }
 
 func tooManyPeriodic(name string) error {

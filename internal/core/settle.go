@@ -68,6 +68,7 @@ func (tx *Tx) release(r queue.Receipt, o queue.ReleaseOptions) (out queue.Return
 	}
 	out.Cancelled = s.Claimed.meta().Cancelled
 	q.release(r.ID, s, o)
+	q.endIfLate(r.ID, &out)
 	return out, nil
 }
 
@@ -126,6 +127,7 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 	q.Counters.Retried++
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})
 	out.NotBefore = optionalTime(m.NotBefore)
+	q.endIfLate(r.ID, &out)
 	return out, nil
 }
 

@@ -75,7 +75,17 @@ func (tx *Tx) complete(o queue.WaitOptions) (_ queue.Status, busy string) {
 func (tx *Tx) due(names []string) (yes bool, next int64) {
 	tx.refuseIfCopying()
 	for _, q := range tx.selectQueues(names) {
-		if q.Paused || q.importing() || q.Removal != "" {
+		if q.importing() || q.Removal != "" {
+			continue
+		}
+		if q.Counts.Expiring > 0 {
+			expiry := tx.nextExpiry()
+			if expiry <= tx.Now.Millis() {
+				return true, 0
+			}
+			next = earliest(next, expiry)
+		}
+		if q.Paused {
 			continue
 		}
 		if until := q.pausedUntil(); until != 0 {

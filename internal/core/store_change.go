@@ -232,6 +232,7 @@ func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue
 	}
 	op.Call = call("update", prepared)
 	return run(ctx, s, op, func(tx *Tx) ([]queue.Applied, error) {
+		tx.uncapped = op.Acks // refusing a follow-up would repeat finished work
 		out := make([]queue.Applied, len(prepared))
 		for i, c := range prepared {
 			err := catchAbort(func() (err error) {

@@ -40,14 +40,37 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 	}
 	// Also for a message that has ended: only Await proves that this is durable.
 	ref = out.Ref
-	err = s.backend.Await(ctx, func(tx *Tx) (bool, int64) {
-		out = tx.outcome(ref)
-		return !out.State.Live(), 0
-	})
-	if err != nil {
-		return queue.Outcome{}, err
+	for expires := true; ; {
+		err = s.backend.Await(ctx, func(tx *Tx) (_ bool, next int64) {
+			out = tx.outcome(ref)
+			if expires {
+				next = tx.nextExpiry()
+			}
+			return !out.State.Live() || next != 0 && next <= tx.Now.Millis(), next
+		})
+		if err != nil {
+			return queue.Outcome{}, err
+		}
+		if !out.State.Live() {
+			return out, nil
+		}
+		// There may be no worker to end the message, or one of its descendants.
+		// If this process cannot either, it waits for one that can.
+		expires = sweep(ctx, s.runner) == nil
 	}
-	return out, nil
+}
+
+// ExpireLate ends the late messages, for an engine with its own WaitOutcome. It
+// returns the time until it should be called again, or 0 if it knows of none.
+func ExpireLate(ctx context.Context, r Runner) (again time.Duration, _ error) {
+	m, err := readMaintenance(ctx, r)
+	switch {
+	case err != nil || m.NextExpiry == 0:
+		return 0, err
+	case m.NextExpiry > m.Now:
+		return time.UnixMilli(m.NextExpiry).Sub(time.UnixMilli(m.Now)), nil
+	}
+	return time.Millisecond, sweep(ctx, r)
 }
 
 // CheckReceipts validates the argument of WaitCancelled.

@@ -29,6 +29,8 @@ func (s *Client) checkPeriodic(p queue.Periodic) error {
 		return invalidField("Every", fmt.Sprintf("is %v, must be whole milliseconds from 1s to 100 years", p.Every))
 	case !m.NotBefore.IsZero() || m.Delay != 0 || m.Unique != "" || m.IfExists != queue.Refuse:
 		return invalidField("Message", "must not set NotBefore, Delay, Unique or IfExists")
+	case !m.NotAfter.IsZero():
+		return invalidField("NotAfter", "must not be set in a periodic message; use TTL")
 	case p.Cron != "" || p.Zone != "":
 		if _, err := cron.Parse(cmp.Or(p.Cron, "@daily"), p.Zone); err != nil {
 			return err
@@ -62,6 +64,9 @@ func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, 
 	record := Periodic{
 		Timing: Timing{p.Cron, p.Zone, millis(p.Every)}, Skip: p.SkipMissed, KeepAll: p.KeepAll,
 		ID: m.ID, Key: m.Key, Payload: string(m.Payload), Meta: newMeta(m, Meta{}),
+	}
+	if m.TTL != 0 {
+		record.Meta.TTL = millis(m.TTL)
 	}
 	clock, err := readMaintenance(ctx, s.runner)
 	if err != nil {
@@ -151,8 +156,8 @@ func (s *Client) FirePeriodic(ctx context.Context) (time.Duration, error) {
 	return max(time.UnixMilli(m.Next).Sub(time.UnixMilli(m.Now)), time.Millisecond), nil
 }
 
-// Maintain fires the due ticks and deletes the expired notes, in bounded
-// commits. It writes nothing if there are none. Every Reap ends with it.
+// Maintain fires the due ticks, ends the late messages and deletes the expired
+// notes, in bounded commits. It writes nothing if there are none. Every Reap ends with it.
 func Maintain(ctx context.Context, r Runner) error {
 	expired, err := fireTicks(ctx, r)
 	if expired && !errors.Is(err, queue.ErrUncertain) { // it may free the space that a tick needs

@@ -112,6 +112,7 @@ func (s *Client) Claim(ctx context.Context, name string, o queue.ClaimOptions) (
 	for more := true; more && len(all.Deliveries) == 0; {
 		out, err := run(ctx, s, &Op{Kind: Grow, Call: call("claim", name, o)}, func(tx *Tx) (out step, _ error) {
 			out.Claimed, out.More = tx.claim(name, o)
+			out.More = out.More || tx.moreLate // one of them may block a key
 			return out, nil
 		}, func(u *queue.UncertainError, out step) {
 			u.Deliveries = out.Claimed.Deliveries
@@ -214,7 +215,7 @@ func (s *Client) Configure(ctx context.Context, name string, settings queue.Sett
 	if err := validate.Settings(settings); err != nil {
 		return err
 	}
-	all := []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting, queue.RateSetting}
+	all := []queue.Setting{queue.RetentionSetting, queue.MaxPendingSetting, queue.ConcurrencySetting, queue.RateSetting}
 	if len(only) == 0 {
 		only = all
 	}
@@ -223,7 +224,7 @@ func (s *Client) Configure(ctx context.Context, name string, settings queue.Sett
 			return invalidField("Setting", fmt.Sprintf("is %q, must be one of %q", setting, all))
 		}
 	}
-	stored := Settings{millis(settings.Retention), int64(settings.Concurrency), int64(settings.Rate), millis(settings.Per)}
+	stored := Settings{millis(settings.Retention), int64(settings.MaxPending), int64(settings.Concurrency), int64(settings.Rate), millis(settings.Per)}
 	return s.configure(ctx, name, call("setSettings", name, stored, only), func(q *Queue) { q.setSettings(stored, only) })
 }
 

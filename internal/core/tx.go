@@ -80,10 +80,13 @@ type Tx struct {
 	notCopying  bool        // the store is known to have no copy marker
 
 	// Reset for each operation.
-	queues   map[string]*queueTx
-	promoted int
-	ticked   bool // Op.Ticked
-	removing bool // it has run a step of a removal
+	queues      map[string]*queueTx
+	promoted    int
+	ticked      bool // Op.Ticked
+	removing    bool // it has run a step of a removal
+	lateChecked bool // expireFirst has done its work
+	moreLate    bool // that may have left late messages
+	uncapped    bool // its enqueues are exempt from MaxPending
 }
 
 // undoEntry records what one write replaced.
@@ -112,6 +115,9 @@ func (tx *Tx) Update(f func(*Tx) error) error {
 	tx.promoted = 0
 	tx.ticked = false
 	tx.removing = false
+	tx.lateChecked = false
+	tx.moreLate = false
+	tx.uncapped = false
 	if err := catchAbort(func() error { return f(tx) }); err != nil {
 		tx.rollback(mark)
 		return err

@@ -9,6 +9,7 @@ const (
 	FindingPaused        = "paused"         // the same, because the queue is paused
 	FindingLimited       = "limited"        // the same, because of its concurrency limit
 	FindingUnreadable    = "unreadable"     // the same, because the next one cannot be read
+	FindingQueueFull     = "queue_full"     // a queue refuses enqueues because of its MaxPending
 	FindingImporting     = "importing"      // an open import stops claims
 	FindingOverdueLeases = "overdue_leases" // nobody has reaped expired leases
 	FindingOverdueTicks  = "overdue_ticks"  // nobody has fired a due tick
@@ -31,6 +32,7 @@ const (
 
 // Values of queue.Blocker.Reason, in the order in which they apply.
 const (
+	BlockedByExpiry      = "expired"        // it is past its NotAfter
 	BlockedByGeneration  = "generation"     // Message is the older generation of its ID
 	BlockedByChildren    = "children"       // Message is its first live child
 	BlockedByKind        = "unhandled_kind" // the last worker had no handler for it

@@ -85,6 +85,10 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		}
 		return c, "Update", []any{c}
 	}
+	if p.extended && p.flip() {
+		c := queue.PauseChange{Queue: name, Options: queue.PauseOptions{For: pick(p, 1, time.Minute)}}
+		return c, "Pause", []any{name, c.Options}
+	}
 	c := queue.CursorChange{Queue: name, Cursor: pick(p, p.text(), "\x00\n")}
 	return c, "Update", []any{c}
 }
@@ -95,6 +99,9 @@ func (p *program) message() queue.Message {
 	if p.extended && p.IntN(3) == 0 {
 		m.Unique = pick(p, "42:17", "a", "é \n")
 		m.UniqueFor = pick(p, 0, 1, time.Minute, time.Minute, 2*time.Minute, queue.UniqueWhileLive)
+	}
+	if p.extended && p.IntN(8) == 0 {
+		m.NotAfter = pick(p, time.UnixMilli(1), p.clock.Now().Add(p.delay()))
 	}
 	switch p.IntN(20) {
 	case 0:
@@ -115,6 +122,7 @@ func (p *program) template() queue.Message {
 	if p.extended && p.flip() {
 		m.Priority = p.priority()
 		m.Retention = p.retention()
+		m.TTL = pick(p, 0, 0, 1, time.Minute, 3*time.Minute)
 		m.Kind = p.text()
 		m.Headers = pick(p, nil, map[string]string{}, map[string]string{"1": ""}, map[string]string{"é": "\"\n/", "b": "007"})
 	}
@@ -156,7 +164,7 @@ func (p *program) periodic() queue.Periodic {
 }
 
 func (p *program) settings() queue.Settings {
-	s := queue.Settings{Retention: p.retention(), Concurrency: pick(p, 0, 0, 1, 3, 8)}
+	s := queue.Settings{Retention: p.retention(), MaxPending: pick(p, 0, 0, 0, 4, 12), Concurrency: pick(p, 0, 0, 1, 3, 8)}
 	if p.IntN(3) == 0 {
 		s.Rate = 1 + p.IntN(5)
 		s.Per = pick(p, 1, time.Minute, 2*time.Minute)

@@ -42,6 +42,7 @@ var kinds = []struct {
 	{queue.ErrInvalid, "invalid", http.StatusBadRequest},
 	{queue.ErrFlowFailed, "flow_failed", http.StatusConflict},
 	{queue.ErrDuplicate, "duplicate", http.StatusConflict},
+	{queue.ErrQueueFull, "queue_full", http.StatusTooManyRequests},
 	{queue.ErrFull, "full", http.StatusInsufficientStorage},
 
 	{queue.ErrNotFound, "not_found", http.StatusNotFound},

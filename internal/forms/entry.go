@@ -16,6 +16,7 @@ type Entry struct {
 	Seq          uint64     `json:"seq" doc:"its position in enqueue order"`
 	EnqueuedAt   *time.Time `json:"enqueued_at"`
 	NotBefore    *time.Time `json:"not_before"`
+	NotAfter     *time.Time `json:"not_after,omitempty" doc:"the time from which no attempt starts"`
 	Key          string     `json:"key,omitempty"`
 	Attempts     uint64     `json:"attempts"`
 	Uncounted    uint64     `json:"uncounted"`
@@ -30,7 +31,7 @@ type Entry struct {
 	Parent       queue.Ref         `json:"parent,omitzero"`
 	Children     int               `json:"children,omitempty" doc:"the number of its children in a flow"`
 	LiveChildren int               `json:"live_children,omitempty"`
-	LostChild    bool              `json:"lost_child,omitempty" doc:"a required child was cancelled or purged"`
+	LostChild    bool              `json:"lost_child,omitempty" doc:"a required child expired, or was cancelled or purged"`
 	Blocker      *Blocker          `json:"blocker,omitempty" doc:"why a pending message waits; not set in listings"`
 	Progress     json.RawMessage   `json:"progress,omitempty" doc:"last reported by the running attempt"`
 	Cancelling   bool              `json:"cancelling,omitempty" doc:"cancelled, but still processing"`
@@ -66,7 +67,7 @@ type Attempt struct {
 
 // A Blocker is the JSON form of queue.Blocker.
 type Blocker struct {
-	Reason     string     `json:"reason" enum:"BlockerReason" doc:"generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, priority or workers"`
+	Reason     string     `json:"reason" enum:"BlockerReason" doc:"expired, generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, priority or workers"`
 	WaitingFor string     `json:"waiting_for" doc:"the reason in words, which may change"`
 	Message    queue.Ref  `json:"message,omitzero" doc:"the message that it waits for"`
 	Until      *time.Time `json:"until,omitempty" doc:"when the reason ends by itself, if known"`
@@ -76,7 +77,7 @@ type Blocker struct {
 func EntryOf(e queue.Entry) Entry {
 	l := Entry{
 		Queue: e.Queue, ID: e.ID, Generation: e.Generation, State: string(e.State), Seq: e.Seq,
-		EnqueuedAt: OrNull(e.EnqueuedAt), NotBefore: OrNull(e.NotBefore), Key: e.Key,
+		EnqueuedAt: OrNull(e.EnqueuedAt), NotBefore: OrNull(e.NotBefore), NotAfter: OrNull(e.NotAfter), Key: e.Key,
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
 		PayloadBytes: e.PayloadBytes, Object: e.Location,
 		Kind: e.Kind, Headers: e.Headers, Priority: e.Priority, Progress: e.Progress, Cancelling: e.Cancelling,

@@ -23,6 +23,7 @@ var jsonNames = map[string]string{
 	"Headers": "headers", "IfExists": "if_exists", "Kind": "kind", "Message": "message", "Name": "name",
 	"NotBefore": "not_before", "Per": "per_ms", "Priority": "priority", "Progress": "progress", "Rate": "rate",
 	"Result": "result", "Retention": "retention_ms", "Unique": "unique", "UniqueFor": "unique_for_ms", "Zone": "zone",
+	"For": "for_ms", "MaxPending": "max_pending", "NotAfter": "not_after", "TTL": "ttl_ms",
 }
 
 // words matches quoted input as a whole, so that it is not reworded.

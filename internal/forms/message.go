@@ -17,6 +17,7 @@ type Template struct {
 	Key         string            `json:"key,omitempty" doc:"messages with the same key are delivered in order, one at a time"`
 	Priority    int               `json:"priority,omitempty" doc:"0 to 1,000; higher is claimed first"`
 	RetentionMS int64             `json:"retention_ms,omitempty" doc:"how long to keep the outcome; default: the queue's setting"`
+	TTLMS       int64             `json:"ttl_ms,omitempty" doc:"no attempt starts later than this long after the enqueue; the message then ends as expired"`
 	Kind        string            `json:"kind,omitempty" doc:"selects a handler"`
 	Headers     map[string]string `json:"headers,omitempty" doc:"at most 32, with 4 KiB in total"`
 }
@@ -26,6 +27,7 @@ type Message struct {
 	Template
 	NotBefore   *time.Time `json:"not_before" doc:"the earliest time to deliver it"`
 	DelayMS     int64      `json:"delay_ms" doc:"instead of not_before: the delay before delivery"`
+	NotAfter    *time.Time `json:"not_after" doc:"instead of ttl_ms: the time from which no attempt starts"`
 	IfExists    string     `json:"if_exists" enum:"IfExists" doc:"what to do when the ID is live or the unique key is held: refuse (the default), keep or replace"`
 	Unique      string     `json:"unique" doc:"any text that identifies the work; held while the message is live and for unique_for_ms after its ack"`
 	UniqueForMS *int64     `json:"unique_for_ms" doc:"0 frees the key at the ack; default: 24 hours"`
@@ -47,6 +49,9 @@ func (m Message) Value() (queue.Message, error) {
 		}
 		out.NotBefore = *m.NotBefore
 	}
+	if m.NotAfter != nil {
+		out.NotAfter = *m.NotAfter
+	}
 	if m.UniqueForMS != nil {
 		if err := SetDuration(&out.UniqueFor, "unique_for_ms", *m.UniqueForMS); err != nil {
 			return out, err
@@ -55,6 +60,7 @@ func (m Message) Value() (queue.Message, error) {
 	}
 	err = cmp.Or(
 		SetDuration(&out.Delay, "delay_ms", m.DelayMS),
+		SetDuration(&out.TTL, "ttl_ms", m.TTLMS),
 		SetDuration(&out.Retention, "retention_ms", m.RetentionMS),
 	)
 	return out, err
@@ -125,7 +131,7 @@ func (p Periodic) Value() (queue.Periodic, error) {
 // PeriodicOf converts a periodic message to its JSON form.
 func PeriodicOf(p queue.Periodic) Periodic {
 	m := p.Message
-	template := Template{m.ID, m.Payload, m.Key, m.Priority, m.Retention.Milliseconds(), m.Kind, m.Headers}
+	template := Template{m.ID, m.Payload, m.Key, m.Priority, m.Retention.Milliseconds(), m.TTL.Milliseconds(), m.Kind, m.Headers}
 	out := Periodic{
 		Queue: p.Queue, Name: p.Name, Cron: p.Cron, Zone: p.Zone, EveryMS: p.Every.Milliseconds(),
 		SkipMissed: p.SkipMissed, KeepAll: p.KeepAll, Message: template, Next: OrNull(p.Next), Skipped: p.Skipped,

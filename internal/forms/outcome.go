@@ -10,10 +10,10 @@ import (
 // An Outcome is the JSON form of queue.Outcome.
 type Outcome struct {
 	queue.Ref
-	State      string          `json:"state" enum:"State" doc:"completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing"`
+	State      string          `json:"state" enum:"State" doc:"completed, failed, cancelled, expired or unknown; while it is live: ready, scheduled, blocked or processing"`
 	Progress   json.RawMessage `json:"progress,omitempty" doc:"last reported by the running attempt"`
 	Result     json.RawMessage `json:"result,omitempty" doc:"the result from the ack, with white space between tokens removed"`
-	Error      string          `json:"error,omitempty" doc:"why it failed or was cancelled"`
+	Error      string          `json:"error,omitempty" doc:"why it failed, expired or was cancelled"`
 	FailedName string          `json:"failed_name,omitempty"`
 	Namespace  string          `json:"namespace,omitempty"`
 	EndedAt    *time.Time      `json:"ended_at,omitempty"`
@@ -28,7 +28,7 @@ func OutcomeOf(o queue.Outcome) Outcome {
 type Returned struct {
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
-	Result     string     `json:"result" enum:"ReturnResult" doc:"retried or reaped if it is pending again; failed if it reached its limit; or cancelled"`
+	Result     string     `json:"result" enum:"ReturnResult" doc:"retried or reaped if it is pending again; failed if it reached its limit; cancelled; or expired"`
 	Cause      string     `json:"cause,omitempty" enum:"ReapCause" doc:"why it was reaped: deadline (the lease expired), worker_died or operator (by receipt)"`
 	Attempt    uint64     `json:"attempt" doc:"the attempt that ended"`
 	Expiries   uint64     `json:"expiries,omitempty"`
@@ -42,6 +42,8 @@ func ReturnedOf(r queue.Returned) Returned {
 	switch {
 	case r.Cancelled:
 		l.Result = "cancelled"
+	case r.Expired:
+		l.Result = "expired"
 	case r.FailedName != "":
 		l.Result = "failed"
 	case r.Cause != "":

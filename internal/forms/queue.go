@@ -41,6 +41,7 @@ func QueueOf(q queue.QueueStatus, confirmed bool) Queue {
 // Settings is the JSON form of queue.Settings.
 type Settings struct {
 	RetentionMS int64 `json:"retention_ms"`
+	MaxPending  int   `json:"max_pending"`
 	Concurrency int   `json:"concurrency"`
 	Rate        int   `json:"rate"`
 	PerMS       int64 `json:"per_ms"`
@@ -48,12 +49,13 @@ type Settings struct {
 
 // SettingsOf converts settings to their JSON form.
 func SettingsOf(s queue.Settings) Settings {
-	return Settings{s.Retention.Milliseconds(), s.Concurrency, s.Rate, s.Per.Milliseconds()}
+	return Settings{s.Retention.Milliseconds(), s.MaxPending, s.Concurrency, s.Rate, s.Per.Milliseconds()}
 }
 
 // A SettingsUpdate changes the settings that are not nil.
 type SettingsUpdate struct {
 	RetentionMS *int64 `json:"retention_ms" doc:"how long outcomes are kept. 0: not at all"`
+	MaxPending  *int   `json:"max_pending" doc:"the number of pending messages at which enqueues are refused; 0: no limit"`
 	Concurrency *int   `json:"concurrency" doc:"the maximum number of messages processing at once; 0: no limit"`
 	Rate        *int   `json:"rate" doc:"the most messages claimed in any period of per_ms. 0: no limit"`
 	PerMS       *int64 `json:"per_ms" doc:"required with a rate above 0"`
@@ -61,6 +63,10 @@ type SettingsUpdate struct {
 
 // Value returns the arguments for Configure. The list is empty if u changes nothing.
 func (u SettingsUpdate) Value() (s queue.Settings, only []queue.Setting, err error) {
+	if u.MaxPending != nil {
+		s.MaxPending = *u.MaxPending
+		only = append(only, queue.MaxPendingSetting)
+	}
 	if u.Concurrency != nil {
 		s.Concurrency = *u.Concurrency
 		only = append(only, queue.ConcurrencySetting)

@@ -86,6 +86,7 @@ var queueMetrics = []metric[queue.QueueStatus]{
 	ofQueue("failed_total", "Messages that failed, for any reason.", func(q queue.QueueStatus) uint64 { return q.Counters.Failed }),
 	ofQueue("reprocessed_total", "Failed messages that were returned to the queue.", func(q queue.QueueStatus) uint64 { return q.Counters.Reprocessed }),
 	ofQueue("cleared_total", "Messages removed by clearing the queue.", func(q queue.QueueStatus) uint64 { return q.Counters.Cleared }),
+	ofQueue("expired_total", "Messages that were not started in time.", func(q queue.QueueStatus) uint64 { return q.Counters.Expired }),
 	ofQueue("cancelled_total", "Messages cancelled.", func(q queue.QueueStatus) uint64 { return q.Counters.Cancelled }),
 	ofQueue("purged_total", "Failed messages purged.", func(q queue.QueueStatus) uint64 { return q.Counters.Purged }),
 	ofQueue("damaged_total", "Messages that failed because of a damaged payload.", func(q queue.QueueStatus) uint64 { return q.Counters.Damaged }),

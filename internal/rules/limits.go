@@ -49,6 +49,9 @@ const MaxLease = 100 * 365 * 24 * time.Hour
 // WaitRetention is the least retention of a message that WaitOutcome finds live.
 const WaitRetention = time.Minute
 
+// ExpiredRetention is the least retention of a message that has expired.
+const ExpiredRetention = time.Hour
+
 // DefaultMaxWait is used when HealthOptions.MaxWait is zero.
 const DefaultMaxWait = 5 * time.Minute
 

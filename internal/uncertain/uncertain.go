@@ -34,9 +34,10 @@ func Resolve(ctx context.Context, s queue.Store, err error) (*queue.UncertainErr
 	return u, u.Refused
 }
 
-// Apply commits one change and resolves it if that is uncertain.
-func Apply(ctx context.Context, s queue.Store, change queue.Change) (queue.Applied, error) {
-	applied, err := s.Update(ctx, change)
+// Apply commits the changes, resolves an uncertain commit, and returns the result
+// of the first.
+func Apply(ctx context.Context, s queue.Store, changes ...queue.Change) (queue.Applied, error) {
+	applied, err := s.Update(ctx, changes...)
 	u, err := Resolve(ctx, s, err)
 	if refused, ok := errors.AsType[*queue.UpdateError](err); ok {
 		err = refused.Err

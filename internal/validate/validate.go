@@ -49,15 +49,33 @@ func Message(m queue.Message) error {
 		m.UniqueFor = 0
 	}
 	return cmp.Or(
-		checkDelay(m.Delay), checkHeaders(m.Headers), checkRange("Priority", m.Priority, rules.MaxPriority),
+		checkDelay(m.Delay), checkExpiry(m), checkHeaders(m.Headers), checkRange("Priority", m.Priority, rules.MaxPriority),
 		checkRange("Retention", m.Retention, rules.MaxLease), checkRange("UniqueFor", m.UniqueFor, rules.MaxLease),
 	)
+}
+
+func checkExpiry(m queue.Message) error {
+	invalid := func(field, reason string) error {
+		return &queue.FieldError{Field: field, Reason: reason, Err: queue.ErrInvalid}
+	}
+	switch {
+	case m.TTL > 0 && m.TTL <= m.Delay:
+		return invalid("TTL", "must be longer than Delay, because both count from the enqueue")
+	case m.NotAfter.IsZero():
+	case m.TTL != 0:
+		return invalid("TTL", "cannot be combined with NotAfter")
+	case !m.NotAfter.After(time.UnixMilli(0)) || m.NotAfter.After(maxTime):
+		return invalid("NotAfter", "must be in the years 1970 to 9999")
+	case !m.NotAfter.After(m.NotBefore):
+		return invalid("NotAfter", "must be later than NotBefore")
+	}
+	return checkRange("TTL", m.TTL, rules.MaxLease)
 }
 
 const validText = "at most 128 bytes of UTF-8 without control characters"
 
 // FinishedStates lists the states in which a message can end.
-var FinishedStates = []queue.State{queue.Completed, queue.Failed, queue.Cancelled}
+var FinishedStates = []queue.State{queue.Completed, queue.Failed, queue.Cancelled, queue.Expired}
 
 // Kind returns a *FieldError unless kind is short text.
 func Kind(kind string) error {
@@ -263,6 +281,7 @@ func Settings(s queue.Settings) error {
 		return &queue.FieldError{Field: "Rate", Reason: "and Per must be set together", Err: queue.ErrInvalid}
 	}
 	return cmp.Or(
+		checkRange("MaxPending", s.MaxPending, math.MaxInt32),
 		checkRange("Retention", s.Retention, rules.MaxLease), checkRange("Concurrency", s.Concurrency, math.MaxInt32),
 		checkRange("Rate", s.Rate, math.MaxInt32), checkRange("Per", s.Per, rules.MaxLease),
 	)

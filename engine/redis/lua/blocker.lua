@@ -28,6 +28,8 @@ end
 function Queue:blocker(id, s, m)
   if leased(m) then
     return nil
+  elseif tx.late(m) then
+    return {Reason = 'expired'}
   elseif m ~= s.front then
     return {Reason = 'generation', Message = {Queue = self.name, ID = id, Generation = s.front.Generation}}
   elseif tx.waiting(m) then

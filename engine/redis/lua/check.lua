@@ -101,9 +101,9 @@ local function checkQueue(key, name)
   checkIndexed(index('queue '), number(q.Revision) .. '\t' .. name)
   check(n.ready == size('ready') + size('head') and n.scheduled == size('scheduled') and n.blocked == size('blocked')
     and n.processing == size('processing') and n.failed == size('origin')
-    and n.periodic == size('periodic') and n.waiting == size('waiting'), 'wrong counts in', key)
+    and n.periodic == size('periodic') and n.waiting == size('waiting') and n.expiring == size('expiring'), 'wrong counts in', key)
   check(n.failed == c.Failed - c.Reprocessed - c.Purged and n.ready + n.scheduled + n.blocked + n.processing
-    == c.Enqueued + c.Reprocessed - c.Superseded - c.Completed - c.Failed - c.Cleared - c.Cancelled, 'wrong counters in', key)
+    == c.Enqueued + c.Reprocessed - c.Superseded - c.Completed - c.Failed - c.Cleared - c.Cancelled - c.Expired, 'wrong counters in', key)
 end
 
 local function checkSlot(key, name, id)
@@ -154,7 +154,7 @@ end
 local function checkEntry(key)
   local kind, name, rest = splitKey(key)
   local prefix = kind .. ' '
-  local spansQueues = {queue = true, failed = true, expiry = true, tick = true, plan = true, delay = true}
+  local spansQueues = {queue = true, failed = true, expiry = true, tick = true, plan = true, delay = true, notafter = true}
   if not spansQueues[kind] then prefix = prefix .. name .. ' ' end
   if kind == 'ended' then prefix = prefix .. string.match(rest, '^[^ ]* ?') end
   if kind == 'key' then prefix = prefix .. string.match(rest, '^[^\t]*\t?') end
@@ -172,7 +172,7 @@ local function checkEntry(key)
     tx.resolveNote(e)
   elseif kind == 'tick' or kind == 'plan' then
     tx.resolvePeriodic(e)
-  elseif kind == 'delay' then
+  elseif kind == 'delay' or kind == 'notafter' then
     tx.resolveDelay(e)
   else
     tx.queue(name):resolve(e)

@@ -24,7 +24,7 @@ function tx.saveCheckpoint(r, data)
   if old then removePayload(old.Payload) end
   local m = copyMessage(s.Claimed)
   m.Meta = {}
-  for field, value in pairs(s.Claimed.Meta or NONE) do m.Meta[field] = value end
+  for field, value in pairs(tx.withoutNotAfter(s.Claimed).Meta or NONE) do m.Meta[field] = value end
   m.Meta.Checkpoint = tx.newCheckpoint(data)
   -- The expiry of this attempt counts, whether it comes before or after.
   m.Meta.UncountedExpiries = unreaped(m).Expiries

@@ -7,6 +7,7 @@ function tx.claim(name, o)
   if not tx.ticked and q:needsCorrection() then refuse('tickPending') end
   if q.Extended then
     q:awaitTick()
+    q:expireFirst()
     want = q:paused() and 0 or min(want, (q:allowance()))
   end
   if q.Paused or want <= 0 then return out, false end
@@ -24,6 +25,10 @@ function tx.claim(name, o)
     end
     local s, m = q:resolve(candidates[i])
     if m.Meta and q:finishIfCancelled(candidates[i].id, s) then return out, true end
+    if m.Meta and tx.late(m) then
+      q:endLate(candidates[i].id, s, m)
+      return out, true
+    end
     local promoted, ok, prioritized = false, true, m.Meta and m.Meta.Priority
     if more and dueAfter(m, horizon) then
       if not o.Fair and not prioritized then break end
@@ -55,7 +60,7 @@ end
 
 function calls.claim(name, o)
   local out, more = tx.claim(name, o)
-  return {Claimed = out, More = more}
+  return {Claimed = out, More = more or tx.moreLate}
 end
 
 -- load claims one message whatever its schedule and position.
@@ -65,6 +70,8 @@ function tx.load(name, id, o)
   local m = s.front or refuse('notFound', name, id)
   if m.Meta and m.Meta.Cancelled then
     refuse('notFound', name, id)
+  elseif tx.late(m) and not leased(m) then
+    refuse('tooLate', name, id, m.Meta.NotAfter)
   elseif tx.waiting(m) then
     refuse('childrenLive', name, id, m.Meta.LiveChildren)
   elseif leased(m) then
@@ -72,6 +79,7 @@ function tx.load(name, id, o)
     if not expired(l) and (l.Deadline ~= 0 or l.Held) then
       refuse('messageLeased', name, id, m.Attempts, {Deadline = l.Deadline, Label = l.Label})
     end
+    if tx.late(m) then refuse('tooLate', name, id, m.Meta.NotAfter) end
     q:recordReap(id, m, expired(l) and 'deadline' or 'operator')
   elseif q:keyLeased(m.Key) then
     refuse('keyBusy', name, id, m.Key)

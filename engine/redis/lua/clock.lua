@@ -4,7 +4,8 @@ function calls.acceptClock()
   if tx.header.Created > max(1, tx.now) then assign(tx.header, 'Created', max(1, tx.now)) end
 end
 
--- resolveDelay returns the queue, slot and message for an entry of the delay index.
+-- resolveDelay returns the queue, slot and message for an entry of the delay or
+-- notafter index.
 function tx.resolveDelay(e)
   local q = tx.queue(string.match(e.key, ' (.*) ') or mismatch(e))
   return q, q:resolve(e)

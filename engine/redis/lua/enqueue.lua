@@ -5,14 +5,18 @@ end
 -- enqueue adds a message. flow is nil, or a Meta with its place in a flow.
 function tx.enqueue(name, message, flow)
   local q, id, x, owner = tx.writable(name), message.ID, nil, nil
-  if flow or message.Kind or message.Headers or message.Priority or message.Retention or message.Unique then
+  if flow or message.Kind or message.Headers or message.Priority or message.Retention or message.Unique
+    or message.NotAfter or message.TTL then
     needRest()
     x = tx.newMeta(message, flow or {})
   end
   if q.Extended then
+    if not (flow and flow.Parent) then q:expireFirst() end
     q:cancelDoomed(message)
     owner = q:uniqueOwner(message.Unique)
   end
+  local limit = not tx.uncapped and q.Settings.MaxPending
+  local pending = limit and q:pending()
   if owner then
     q:checkFailedRoot(owner.ID, owner.Generation)
     if message.IfExists == 'keep' then return kept(name, owner.ID, owner.Generation) end
@@ -32,10 +36,12 @@ function tx.enqueue(name, message, flow)
     q:finish(id, s, s.Pending, 'Superseded', {State = 'cancelled', Error = 'replaced'})
     s = q:slot(id)
   end
+  if limit and q:pending() >= max(limit, pending) then refuse('queueFull', name, limit) end
   local m = q:newMessage(message.Payload)
   m.Key, m.NotBefore, m.Meta = message.Key or '', max(message.NotBefore or 0, tx.after(message.Delay or 0)), x
   q:putSlot(id, s, newSlot(m, s.Claimed))
   if x then q:takeUnique(id, m) end
+  if x and x.NotAfter then tx.announce('+', name) end -- also if it cannot be claimed
   return {Queue = name, ID = id, Generation = m.Generation, Revision = tx.revision()}
 end
 
@@ -53,7 +59,7 @@ end
 
 function calls.enqueueBatch(name, batch)
   local out, refused = {}, {}
-  local conflicts = {duplicate = true, uniqueHeld = true, uniqueCompleted = true, flowFailed = true}
+  local conflicts = {duplicate = true, uniqueHeld = true, uniqueCompleted = true, flowFailed = true, queueFull = true}
   for i, message in ipairs(batch) do
     local err, enqueued = catchAbort(tx.enqueue, name, message)
     if err and not conflicts[err[1]] then error(err) end

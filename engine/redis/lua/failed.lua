@@ -90,7 +90,7 @@ function tx.reprocess(name, o)
   local q = tx.writable(f.Queue)
   local s = q:slot(f.ID)
   if s.Claimed then refuse('inFlight', f.Queue, f.ID) end
-  local m = copyMessage(f.Message)
+  local m = copyMessage(tx.withoutNotAfter(f.Message))
   local x = meta(m)
   if (x.FailedChildren or 0) > 0 then refuse('childrenFailed', f.Queue, f.ID, x.FailedChildren) end
   if x.LostChild and not o.WithoutChildren then refuse('childLost', f.Queue, f.ID) end

@@ -73,9 +73,9 @@ end
 
 function Queue:childEnded(m, n)
   local failed = n.State == 'failed'
-  local parent, failure = self:updateParent(m, n, -1, failed and 1 or 0, n.State == 'cancelled')
+  local parent, failure = self:updateParent(m, n, -1, failed and 1 or 0, not failed and n.State ~= 'completed')
   if not parent or failure or n.State == 'completed' or m.Meta.Optional or parent.Attempts > 0 then return end
-  local reason = 'child ' .. self.name .. '/' .. n.ID .. (failed and ' failed: ' or ' was ') .. n.Error
+  local reason = 'child ' .. self.name .. '/' .. n.ID .. (failed and ' failed: ' or n.State == 'expired' and ' ' or ' was ') .. n.Error
   local pq, id = tx.queue(m.Meta.Parent.Queue), m.Meta.Parent.ID
   pq:giveUp(id, pq:slot(id), with(parent, {LastError = cutError(reason)}))
 end

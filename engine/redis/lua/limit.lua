@@ -9,11 +9,16 @@ function calls.setSettings(name, s, only)
   local settings = with(q.Settings, {})
   for _, setting in ipairs(only) do
     if setting == 'retention' then settings.Retention = s.Retention end
+    if setting == 'max_pending' then settings.MaxPending = s.MaxPending end
     if setting == 'concurrency' then settings.Concurrency = s.Concurrency end
     if setting == 'rate' then settings.Rate, settings.Per = s.Rate, s.Per end
   end
   if equal(q.Settings, settings) then return end
   q.Settings, q.Extended, q.Window = settings, true, settings.Rate ~= nil and q.Window
+end
+
+function Queue:pending()
+  return self.Counts.ready + self.Counts.scheduled + self.Counts.blocked
 end
 
 function Queue:window()

@@ -8,6 +8,7 @@ function tx.entry(name, id, m)
   local x = m.Meta
   if x then
     e.Kind, e.Headers, e.Priority, e.Cancelling = x.Kind, x.Headers, x.Priority, x.Cancelled
+    e.NotAfter = x.NotAfter
     e.Parent, e.Children, e.LiveChildren, e.LostChild = x.Parent, x.Children, x.LiveChildren, x.LostChild
     e.UncountedExpiries = x.UncountedExpiries
   end

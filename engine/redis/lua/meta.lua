@@ -46,6 +46,7 @@ end
 function tx.newMeta(message, x)
   x.Kind, x.Headers, x.Priority, x.Retention = message.Kind, message.Headers, message.Priority, millis(message.Retention)
   x.Unique, x.UniqueFor = message.Unique, millis(message.UniqueFor)
+  x.NotAfter = message.TTL and tx.after(message.TTL) or message.NotAfter
   return x
 end
 
@@ -64,6 +65,7 @@ function Queue:accountMeta(s, sign)
   self.Extended = true
   for _, m in ipairs(selected(s, '')) do
     if tx.waiting(m) then self.Counts.waiting = self.Counts.waiting + sign end
+    if tx.expiring(m) then self.Counts.expiring = self.Counts.expiring + sign end
   end
 end
 
@@ -73,6 +75,11 @@ function Queue:addMetaKeys(keys, m, seq)
     keys[n + 1], keys[n + 2] = self:index('priority'), number(MAX_PRIORITY - priority) .. ' ' .. seq
   elseif tx.waiting(m) then -- lets Verify check the count in one step
     keys[n + 1], keys[n + 2] = self:index('waiting'), seq
+  end
+  if tx.expiring(m) then
+    n = #keys
+    keys[n + 1], keys[n + 2] = index('notafter '), number(m.Meta.NotAfter) .. ' ' .. self.name .. ' ' .. seq
+    keys[n + 3], keys[n + 4] = self:index('expiring'), seq -- for Verify, like waiting
   end
 end
 

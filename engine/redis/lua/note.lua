@@ -68,6 +68,7 @@ function tx.resolveNote(e)
 end
 
 function calls.sweep()
+  if tx.expireSome() then return false end
   for _ = 1, REMOVE_STEP do
     local e = tx.dueEntries('expiry ', 1)[1]
     if not e then return true end

@@ -1,4 +1,5 @@
 local WAIT_RETENTION = 60000
+local EXPIRED_RETENTION = 3600000
 
 -- ended is the part of finish that a queue needs once it is Extended.
 function Queue:ended(id, m, n)
@@ -30,6 +31,7 @@ end
 function Queue:retained(m, n)
   local x = meta(m)
   local retention = max(x.Retention or self.Settings.Retention or 0, x.Awaited and WAIT_RETENTION or 0)
+  if n.State == 'expired' then retention = max(retention, EXPIRED_RETENTION) end
   if retention == 0 or n.EndedAt + retention <= tx.now or self.Removal == 'queue' then return NONE end
   return with(n, {Expires = n.EndedAt + retention, Seq = m.Seq, Message = n.State ~= 'failed' and tx.keep(m, n.State) or nil})
 end

@@ -78,6 +78,8 @@ function calls.maintenance()
     Now = tx.now, Next = tx.nextTick() or 0, Sweep = tx.dueEntries('expiry ', 1)[1] ~= nil, Periodic = {},
     MisdatedTicks = {}, MisdatedDelays = tx.misdated('delay ', 1)[1] ~= nil,
   }
+  out.NextExpiry = tx.nextExpiry()
+  if out.NextExpiry and out.NextExpiry <= tx.now then out.Sweep = true end
   for i, e in ipairs(tx.dueEntries('tick ', MAX_TICKS)) do out.Periodic[i] = tx.resolvePeriodic(e) end
   for i, e in ipairs(tx.misdated('plan ', MAX_TICKS)) do out.MisdatedTicks[i] = tx.resolvePeriodic(e) end
   return out
@@ -85,7 +87,7 @@ end
 
 function Queue:lastTickWaits(p)
   local m = p.LastID ~= '' and selected(self:slot(p.LastID), p.LastGeneration)[1]
-  return m and (m.Attempts == 0 or m.Returned == 'released' or m.Returned == 'unhandled')
+  return m and not tx.late(m) and (m.Attempts == 0 or m.Returned == 'released' or m.Returned == 'unhandled')
 end
 
 -- enqueuePeriodic returns p with its latest message, and the result of the enqueue.
@@ -95,6 +97,8 @@ function Queue:enqueuePeriodic(p, id)
   end
   local m = with(p.Meta or NONE, {ID = p.ID ~= '' and p.ID or id, Key = p.Key, Payload = p.Payload, IfExists = 'keep'})
   m.Retention = m.Retention and m.Retention * 1000
+  m.TTL = m.TTL and m.TTL * 1000
+  tx.uncapped = true
   local e = tx.enqueue(self.name, m)
   local at = selected(self:slot(e.ID), e.Generation)[1].EnqueuedAt
   return with(p, {LastID = e.ID, LastGeneration = e.Generation, LastAt = at}), e

@@ -80,14 +80,14 @@ local function checkTable(a) return assert(type(a) == 'table') and a end
 local plainRecord = {encode = checkTable, decode = checkTable}
 
 -- A queue is buffered as its array. Operations change a decoded working copy.
--- The array has eight more elements once the queue needs any of them.
+-- The array has ten more elements once the queue needs any of them.
 local EMPTY_QUEUE = {0, 0, false, '', '', '', '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 
 local NO_PAUSE = {At = 0, Until = 0}
 
 local queueRecord = {
   encode = checkTable,
-  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 8) and a end,
+  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 10) and a end,
 }
 
 local function encodeQueue(q)
@@ -101,7 +101,7 @@ local function encodeQueue(q)
   }
   if q.Extended or c.Cancelled > 0 then
     a[28], a[29], a[30], a[31], a[32], a[33] = c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window
-    a[34], a[35] = q.Pause.At, q.Pause.Until
+    a[34], a[35], a[36], a[37] = q.Pause.At, q.Pause.Until, n.expiring, c.Expired
   end
   return a
 end
@@ -113,12 +113,12 @@ local function decodeQueue(a)
     Pause = a[35] and {At = a[34], Until = a[35]} or NO_PAUSE,
     Counts = {
       ready = a[8], scheduled = a[9], blocked = a[10], processing = a[11], failed = a[12],
-      bytes = a[26], failedBytes = a[27], waiting = a[29] or 0, periodic = a[30] or 0,
+      bytes = a[26], failedBytes = a[27], waiting = a[29] or 0, periodic = a[30] or 0, expiring = a[36] or 0,
     },
     Counters = {
       Enqueued = a[13], Superseded = a[14], Claimed = a[15], Completed = a[16], Retried = a[17], Released = a[18],
       Reaped = a[19], Failed = a[20], Reprocessed = a[21], Cleared = a[22], Purged = a[23], Damaged = a[24],
-      Cancelled = a[28] or 0,
+      Cancelled = a[28] or 0, Expired = a[37] or 0,
     },
   }
 end

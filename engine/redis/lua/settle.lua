@@ -56,6 +56,7 @@ function tx.release(r, o)
   tx.setDelay(m, o.Delay)
   q:count('Released')
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
+  return q:endIfLate(r.ID, {})
 end
 
 function tx.retry(r, o)
@@ -76,7 +77,7 @@ function tx.retry(r, o)
   q:count('Retried')
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
   out.NotBefore = m.NotBefore
-  return out
+  return q:endIfLate(r.ID, out)
 end
 
 function tx.extend(r, length, progress)

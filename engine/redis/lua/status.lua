@@ -93,8 +93,11 @@ function calls.due(names, at)
   local queues, step = tx.selectQueues(names, at)
   for _, q in ipairs(queues) do
     local n = q.Counts
+    local expiry = q.Removal == '' and n.expiring > 0 and tx.nextExpiry()
+    if expiry and expiry <= tx.now then return {Found = q.name} end
+    noteTime(step, expiry)
     if q.Removal == '' and q:paused() then
-      noteTime(step, n.ready + n.scheduled + n.blocked + n.periodic > 0 and tx.pauseEnd(q.Pause))
+      noteTime(step, q:pending() + n.periodic > 0 and tx.pauseEnd(q.Pause))
     elseif q.Removal == '' then
       local tick, allowed, refill = q:nextTick(), q:allowance()
       if tick and tick <= tx.now or q:needsCorrection() then return {Found = q.name} end

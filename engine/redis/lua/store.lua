@@ -34,6 +34,7 @@ function tx.update(request)
   tx.previous = tx.queues or {} -- merged calls mostly use the same queue
   tx.queues, tx.promoted, tx.delivered, tx.bytes = {}, 0, 0, 0
   if tx.ticked or tx.removing then tx.ticked, tx.removing = nil, nil end
+  if tx.lateChecked or tx.uncapped then tx.lateChecked, tx.moreLate, tx.uncapped = nil, nil, nil end
   local err, result = catchAbort(dispatch, cmsgpack.unpack(request))
   if err then
     tx.rollback(mark)

@@ -26,6 +26,9 @@ end
 
 function calls.update(changes)
   local out = {}
+  for _, change in ipairs(changes) do
+    if change[1] == 'AckChange' then tx.uncapped = true end
+  end
   for i, change in ipairs(changes) do
     local err, outcome = catchAbort(calls.apply, change)
     if err then refuse('updateRefused', i - 1, err) end

@@ -35,7 +35,7 @@ function tx.visibleRecord(kind, e)
     local n = r.Counts
     r.Counts = {
       Ready = n.ready, Scheduled = n.scheduled, Blocked = n.blocked, Processing = n.processing, Failed = n.failed,
-      Waiting = n.waiting, Periodic = n.periodic,
+      Waiting = n.waiting, Periodic = n.periodic, Expiring = n.expiring,
     }
     r.Revision, r.Removal = nil, nil
     return {Key = 'queue ' .. e.id, Value = {'Queue', r}}

@@ -96,7 +96,7 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	if got != n {
 		s.Errorf("queue %s: the status is %+v, but the listing has %+v", name, got, n)
 	}
-	if c := got.Counters; c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared-c.Cancelled != got.Unacked() {
+	if c := got.Counters; c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared-c.Cancelled-c.Expired != got.Unacked() {
 		s.Errorf("queue %s: the counters do not add up to %d unacked: %+v", name, got.Unacked(), c)
 	}
 	if got.Paused {

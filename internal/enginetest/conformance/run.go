@@ -93,6 +93,8 @@ var groups = []struct {
 	{"flows", flowCases},
 	{"periodic", periodicCases},
 	{"limits", limitCases},
+	{"expiry", expiryCases},
+	{"cap", capCases},
 	{"clocks", clockCases},
 	{"health", healthCases},
 	{"fields", fieldCases},

@@ -21,8 +21,9 @@ func Fields() []reflect.StructField {
 	})
 }
 
-// Messages returns two messages, named for how they are delayed. NotBefore and
-// Delay exclude each other; every other field is set in both.
+// Messages returns two messages, named for how they are delayed. One has the
+// durations Delay and TTL, and the other the times NotBefore and NotAfter. Every
+// other field is set in both.
 func Messages(t testing.TB, now time.Time) map[string]queue.Message {
 	t.Helper()
 	var m queue.Message
@@ -35,7 +36,9 @@ func Messages(t testing.TB, now time.Time) map[string]queue.Message {
 	}
 	delayed, dated := m, m
 	delayed.NotBefore = time.Time{}
+	delayed.NotAfter = time.Time{}
 	dated.Delay = 0
+	dated.TTL = 0
 	return map[string]queue.Message{"Delay": delayed, "NotBefore": dated}
 }
 
@@ -66,7 +69,7 @@ func valueOf(f reflect.StructField, n int, now time.Time) any {
 }
 
 // byEffect lists the fields that no read returns. Check observes what they do.
-var byEffect = []string{"Delay", "IfExists", "Unique", "UniqueFor", "Retention"}
+var byEffect = []string{"Delay", "TTL", "IfExists", "Unique", "UniqueFor", "Retention"}
 
 // Check requires that the queue holds want, which was just enqueued, and
 // completes it. advance moves the store's clock.
@@ -91,6 +94,7 @@ func Check(t testing.TB, s queue.Store, name string, want queue.Message, advance
 	entry := shown[0]
 	if want.Delay != 0 {
 		want.NotBefore = entry.EnqueuedAt.Add(want.Delay)
+		want.NotAfter = entry.EnqueuedAt.Add(want.TTL)
 	}
 	seen := compare(t, want, entry)
 

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 )
@@ -17,8 +18,8 @@ func (m *Model) Apply(st Step, got *Result) (want Result, ok bool) {
 	return want, ok
 }
 
-// sweep is the Step.Op of the commit that cancels the descendants of cancelled
-// parents. No call consists of it alone.
+// sweep is the Step.Op of the commit that ends late messages and cancels the
+// descendants of cancelled parents. No call consists of it alone.
 const sweep = "sweep"
 
 // furtherCommits returns what a call does after the commit that has its result.
@@ -65,6 +66,7 @@ func (m *Model) apply(st Step, got *Result) Result {
 	case Cancel:
 		return m.cancel(st)
 	case sweep:
+		m.endLate()
 		m.sweep("")
 	case RunNow:
 		return m.runNow(st)
@@ -75,9 +77,10 @@ func (m *Model) apply(st Step, got *Result) Result {
 	case DeleteQueue:
 		return m.deleteQueue(st.Queue)
 	case Pause:
-		m.queue(st.Queue).paused = true
+		m.pause(st)
 	case Resume:
 		m.queue(st.Queue).paused = false
+		m.queue(st.Queue).pausedUntil = 0
 	case Namespace:
 		m.queue(st.Queue).namespace = st.Space
 	case Configure:
@@ -136,7 +139,7 @@ func (m *Model) normalize(a Result) Result {
 	for i := range a.Entries {
 		x := &a.Entries[i]
 		number(&x.Fence)
-		at(&x.NotBefore, &x.Deadline)
+		at(&x.NotBefore, &x.NotAfter, &x.Deadline)
 		stamp(&x.EnqueuedAt)
 		stamp(&x.EndedAt)
 		x.History = append([]Attempt(nil), x.History...)
@@ -144,6 +147,11 @@ func (m *Model) normalize(a Result) Result {
 			stamp(&x.History[j].StartedAt)
 			stamp(&x.History[j].Millis)
 		}
+	}
+	a.Gauges = maps.Clone(a.Gauges)
+	for name, g := range a.Gauges {
+		g.PausedUntil = g.PausedUntil.UTC() // a recorded history loses the zone
+		a.Gauges[name] = g
 	}
 	a.Outcomes = slices.Clone(a.Outcomes)
 	for i := range a.Outcomes {
@@ -167,6 +175,7 @@ func (m *Model) observeRevision(revision uint64) uint64 {
 func (m *Model) update(st Step, got *Result) Result {
 	before := m.Clone()
 	m.reached = nil // a change may be rolled back
+	m.uncapped = slices.ContainsFunc(st.Changes, func(c Step) bool { return c.Op == Ack })
 	var want Result
 	for i, c := range st.Changes {
 		var out Result
@@ -182,5 +191,6 @@ func (m *Model) update(st Step, got *Result) Result {
 		want.Applied = append(want.Applied, out)
 	}
 	m.reached = before.reached
+	m.uncapped = false
 	return want
 }

@@ -111,6 +111,8 @@ func change(st Step) (queue.Change, error) {
 		return queue.CancelChange{Ref: refOf(st)}, nil
 	case RunNow:
 		return queue.RunNowChange{Ref: refOf(st)}, nil
+	case Pause:
+		return queue.PauseChange{Queue: st.Queue, Options: queue.PauseOptions{For: st.Delay}}, nil
 	case Cursor:
 		return queue.CursorChange{Queue: st.Queue, Cursor: st.Cursor}, nil
 	}
@@ -141,6 +143,7 @@ func outcome(st Step, out queue.Applied) (a Result, err error) {
 		a.Failed = x.FailedName
 		a.Until = millis(x.NotBefore)
 		a.Cancelled = x.Cancelled
+		a.Expired = x.Expired
 	case Extend:
 		a.Until = millis(out.Deadline)
 	case Fail:

@@ -52,7 +52,7 @@ func (m *Model) due(x *message) bool { return !m.lasts(x.notBefore) }
 
 // ready returns the claimable messages in claim order, whatever the limits.
 func (m *Model) ready(name string, fair bool) []*message {
-	if m.queue(name).paused {
+	if m.paused(name) {
 		return nil
 	}
 	ready := slices.DeleteFunc(m.live(name), func(x *message) bool { return m.state(x) != queue.Ready })
@@ -90,6 +90,7 @@ func inTurns(ready []*message, last string) (order []*message) {
 }
 
 func (m *Model) claim(st Step, got *Result) (want Result) {
+	m.endLateBefore(st.Queue)
 	ready := m.ready(st.Queue, st.Fair)
 	for i, x := range ready[:min(len(ready), max(1, st.N))] {
 		if m.freeSlots(st.Queue) <= 0 {
@@ -113,7 +114,7 @@ func (m *Model) claim(st Step, got *Result) (want Result) {
 
 func (m *Model) load(st Step, got *Result) Result {
 	x := nth(m.selected(st.Queue, st.IDs[0], ""), 0)
-	if x == nil || x.cancelling {
+	if x == nil || x.cancelling || x.phase != leased && m.late(x) {
 		return refused(queue.ErrNotFound)
 	}
 	if m.waiting(x) {
@@ -122,6 +123,9 @@ func (m *Model) load(st Step, got *Result) Result {
 	}
 	if _, ended := m.leaseEnded(x); x.phase == leased && !ended && (x.deadline != 0 || x.holder != "") {
 		return refused(queue.ErrLeased)
+	}
+	if m.late(x) {
+		return refused(queue.ErrNotFound)
 	}
 	if m.keyLeased(x) {
 		return refused(queue.ErrLeased)

@@ -21,7 +21,7 @@ func (m *Model) enqueue(st Step, got *Result) Result {
 			continue
 		}
 		at = append(at, i)
-		if refusal.Refused == "" || err == queue.ErrDuplicate { // Perform prefers that one
+		if refusal.Refused == "" || err == queue.ErrDuplicate || refusal.Refused == queue.ErrQueueFull.Error() { // as Perform prefers them
 			refusal = m.refusedBy(x, err, got)
 		}
 	}
@@ -77,7 +77,8 @@ func (m *Model) addTree(st Step, parent *message, position int, want, got *Resul
 func (m *Model) newMessage(st Step, i int) *message {
 	return &message{
 		place: place{queue: st.Queue}, id: st.IDs[i], key: nth(st.Keys, i),
-		notBefore: max(st.NotBefore, m.later(st.Delay)), priority: st.Priority, retention: st.Retention,
+		notBefore: max(st.NotBefore, m.later(st.Delay)), notAfter: m.later(st.TTL),
+		priority: st.Priority, retention: st.Retention,
 		unique: nth(st.Uniques, i), uniqueFor: cmp.Or(st.UniqueFor, rules.DefaultUniqueFor),
 	}
 }
@@ -109,10 +110,14 @@ func (m *Model) refusedBy(x *message, err error, got *Result) Result {
 // add enqueues x and returns it, or returns the message that is kept or that
 // causes the refusal.
 func (m *Model) add(x *message, exists queue.IfExists) (_ *message, kept bool, _ error) {
+	if x.parentID == "" {
+		m.endLateBefore(x.queue)
+	}
 	if holder := m.keyHolder(x.queue, x.unique); holder != nil {
 		m.applyCancellations(x.queue, holder.id)
 	}
 	m.applyCancellations(x.queue, x.id)
+	before := m.gauges(x.queue).Pending
 	if holder := m.keyHolder(x.queue, x.unique); holder != nil {
 		switch {
 		case holder.phase == failed:
@@ -152,6 +157,9 @@ func (m *Model) add(x *message, exists queue.IfExists) (_ *message, kept bool, _
 		case newest.phase == pending:
 			m.end(newest, replaced)
 		}
+	}
+	if err := m.admits(x.queue, before); err != nil {
+		return x, false, err
 	}
 	m.insert(x)
 	return x, false, nil

@@ -75,6 +75,7 @@ func (m *Model) reprocess(x *message, withoutChildren bool) error {
 		child.waived = child.waived || child.lostChild()
 	}
 	x.phase = reprocessed
+	x.notAfter = 0
 	x.uncounted = x.attempts
 	x.expiries = 0
 	x.uncountedExpiries = 0

@@ -20,6 +20,9 @@ const (
 	Limits
 	Checkpoints
 
+	// Pressure adds expiry, MaxPending and timed pauses. It requires a Mix.Unit.
+	Pressure
+
 	// Schedules adds periodic messages and RunNow. It requires a Mix.Unit of one
 	// minute, and a clock that does not move during a call: a store computes ticks
 	// from the clock before it commits them.
@@ -37,14 +40,16 @@ var Themes = []Features{
 	Checkpoints,
 	Limits | Priorities,
 	Schedules | Priorities | Cancellation,
-	Flows | UniqueKeys | Cancellation | Priorities | Outcomes | Checkpoints | Limits | Schedules,
+	Pressure | Flows | UniqueKeys | Outcomes,
+	Pressure | Schedules | Checkpoints,
+	Flows | UniqueKeys | Cancellation | Priorities | Outcomes | Checkpoints | Limits | Pressure | Schedules,
 }
 
 // Theme returns a copy of x with the features of Themes[n], counted cyclically.
 func (x Mix) Theme(n uint64) Mix {
 	x.Features = Themes[n%uint64(len(Themes))]
 	if x.Unit == 0 {
-		x.Features &^= Schedules
+		x.Features &^= Pressure | Schedules
 	}
 	return x
 }
@@ -88,6 +93,12 @@ func (x Mix) primeFeatures() (out []Step) {
 		out = append(out,
 			Step{Op: Configure, Queue: first, Settings: queue.Settings{Concurrency: 1}},
 			Step{Op: Configure, Queue: name, Settings: queue.Settings{Rate: 1, Per: x.period()}})
+	}
+	if x.has(Pressure) { // leaves a leased message that is late after one Advance
+		first, id := x.Queues[0], x.IDs[len(x.IDs)-1]
+		out = append(out,
+			Step{Op: Enqueue, Queue: first, IDs: []string{id}, TTL: x.Unit, IfExists: queue.Replace},
+			Step{Op: Load, Queue: first, IDs: []string{id}, Holder: x.Holder})
 	}
 	if x.has(Schedules) {
 		set := Step{Op: SetPeriodic, Queue: name, Schedule: Schedule{Name: "p", Every: x.Unit}}
@@ -137,6 +148,9 @@ func (x Mix) messageOptions(st *Step, rng *rand.Rand) {
 	if x.has(Priorities) {
 		st.Priority = pick(rng, 0, 0, 1, rules.MaxPriority)
 	}
+	if x.has(Pressure) && rng.IntN(2) == 0 && st.Delay != far {
+		st.TTL = st.Delay + pick(rng, x.Unit, x.Unit, 2*x.Unit)
+	}
 	if x.has(Outcomes) {
 		st.Retention = pick(rng, 0, x.period(), far)
 	}
@@ -171,6 +185,9 @@ func (x Mix) settings(st *Step, rng *rand.Rand) {
 	if x.has(Outcomes) {
 		st.Settings.Retention = pick(rng, 0, x.period(), 2*x.period())
 	}
+	if x.has(Pressure) {
+		st.Settings.MaxPending = pick(rng, 0, 1, 3)
+	}
 	if x.has(Limits) {
 		st.Settings.Concurrency = pick(rng, 0, 0, 1, 2)
 		if rng.IntN(2) == 0 {
@@ -196,6 +213,9 @@ func (x Mix) schedule(rng *rand.Rand) Schedule {
 	s.Key = pick(rng, x.Keys...)
 	if x.has(Priorities) {
 		s.Priority = rng.IntN(2)
+	}
+	if x.has(Pressure) {
+		s.TTL = pick(rng, 0, x.Unit)
 	}
 	return s
 }

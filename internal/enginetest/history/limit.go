@@ -21,6 +21,9 @@ func (m *Model) configure(st Step) {
 	if changes(queue.RetentionSetting) {
 		settings.Retention = st.Settings.Retention
 	}
+	if changes(queue.MaxPendingSetting) {
+		settings.MaxPending = st.Settings.MaxPending
+	}
 	if changes(queue.ConcurrencySetting) {
 		settings.Concurrency = st.Settings.Concurrency
 	}

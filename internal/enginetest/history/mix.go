@@ -52,6 +52,7 @@ var weights = []weight{
 	{Retry, 2, Flows}, {Fail, 3, Flows}, {Load, 2, Flows},
 	{Enqueue, 8, UniqueKeys}, {Claim, 4, UniqueKeys}, {Ack, 4, UniqueKeys}, {Fail, 2, UniqueKeys}, {Reprocess, 2, UniqueKeys},
 	{Cancel, 7, Cancellation},
+	{Advance, 6, Pressure}, {Pause, 3, Pressure}, {Configure, 3, Pressure}, {Enqueue, 3, Pressure},
 	{SaveCheckpoint, 12, Checkpoints}, {Reap, 8, Checkpoints}, {Claim, 6, Checkpoints}, {Show, 2, Checkpoints},
 	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes}, {ListFinished, 1, Outcomes}, {ShowFinished, 2, Outcomes},
 	{SetPeriodic, 4, Schedules}, {RunPeriodic, 2, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
@@ -123,6 +124,10 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st.IDs = []string{name}
 		st.WithoutChildren = op == Reprocess && x.has(Flows) && rng.IntN(2) == 0
 		st.FromStart = op == Reprocess && x.has(Checkpoints) && rng.IntN(2) == 0
+	case Pause:
+		if x.has(Pressure) {
+			st.Delay = pick(rng, 0, x.Unit, x.Unit, 2*x.Unit, 2*x.Unit)
+		}
 	case Clear:
 		st.Leased = rng.IntN(3) == 0
 	case Namespace, ListFailed:
@@ -138,7 +143,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 	case Peek:
 		st.N = 1 + rng.IntN(3)
 	case ListFinished:
-		st.State = pick(rng, "", "", queue.Completed, queue.Failed, queue.Cancelled)
+		st.State = pick(rng, "", "", queue.Completed, queue.Failed, queue.Cancelled, queue.Expired)
 	case Show, ShowFinished:
 		st.IDs = []string{pick(rng, x.IDs...)}
 	case Update:
@@ -179,6 +184,9 @@ func (x Mix) change(rng *rand.Rand, k *Known) (Step, bool) {
 	}
 	if x.has(Schedules) {
 		ops = append(ops, RunNow)
+	}
+	if x.has(Pressure) {
+		ops = append(ops, Pause)
 	}
 	op := pick(rng, ops...)
 	st, ok := x.step(op, rng, k)

@@ -34,17 +34,20 @@ type Model struct {
 	dead      []string   // holders
 	gens      []string   // all generations seen
 
+	uncapped bool // the enqueue in progress is exempt from MaxPending
+
 	reached map[string]int // see reach; nil: not counted
 }
 
 type queueState struct {
-	next      int // sequence; DeleteQueue keeps it, so that no place is reused
-	counters  queue.Counters
-	settings  queue.Settings
-	paused    bool
-	namespace string // failed namespace
-	turn      string // key served last under fair rotation
-	cursor    string
+	next        int // sequence; DeleteQueue keeps it, so that no place is reused
+	counters    queue.Counters
+	settings    queue.Settings
+	paused      bool
+	pausedUntil int64  // may have passed
+	namespace   string // failed namespace
+	turn        string // key served last under fair rotation
+	cursor      string
 }
 
 // A place identifies a message even while its generation is unknown. The zero
@@ -64,6 +67,7 @@ type message struct {
 	id, gen, key string // gen is empty until a result shows it
 	enqueuedAt   int64
 	notBefore    int64 // 0: none
+	notAfter     int64 // 0: none
 	hurried      bool  // RunNow has replaced notBefore
 	content      Content
 	priority     int
@@ -118,6 +122,7 @@ const (
 const (
 	completed phase = "completed"
 	failed    phase = "failed"
+	expired   phase = "expired"
 	purged    phase = "purged"
 	cancelled phase = "cancelled"
 	cleared   phase = "cleared"
@@ -126,7 +131,7 @@ const (
 
 func (x *message) live() bool {
 	switch x.phase {
-	case completed, failed, purged, cancelled, cleared, replaced:
+	case completed, failed, expired, purged, cancelled, cleared, replaced:
 		return false
 	}
 	return true

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -41,6 +42,8 @@ func (m *Model) endAlone(x *message, how phase) {
 		counters.Failed++
 	case cancelled:
 		counters.Cancelled++
+	case expired:
+		counters.Expired++
 	case cleared:
 		counters.Cleared++
 	case replaced:
@@ -63,7 +66,11 @@ func (m *Model) endAlone(x *message, how phase) {
 
 // remove starts the retention of x, which has just left the store for good.
 func (m *Model) remove(x *message) {
-	if retention := cmp.Or(x.retention, m.queue(x.queue).settings.Retention); retention != 0 {
+	retention := cmp.Or(x.retention, m.queue(x.queue).settings.Retention)
+	if x.phase == expired {
+		retention = max(retention, time.Hour)
+	}
+	if retention != 0 {
 		x.keptUntil = x.endedAt + retention.Milliseconds()
 	}
 	x.cascade = x.children > 0 && (x.phase == cancelled || x.cancelling || m.ancestorCancelled(x))
@@ -157,6 +164,12 @@ func (m *Model) fate(x *message, reported Fate) Fate {
 	case purged:
 		f.State = queue.Failed
 		f.Error = x.lastError
+	case expired:
+		f.State = queue.Expired
+		f.Error = "expired"
+		if x.lastError != "" {
+			f.Error += "; last error: " + x.lastError
+		}
 	case cancelled, cleared, replaced:
 		f.State = queue.Cancelled
 		f.Error = string(x.phase)

@@ -15,6 +15,7 @@ import (
 var refusals = []error{
 	queue.ErrDuplicate, queue.ErrStale, queue.ErrGone, queue.ErrFailedExists, queue.ErrNotFailed,
 	queue.ErrNotFound, queue.ErrLeased, queue.ErrInFlight, queue.ErrWaiting, queue.ErrChildLost, queue.ErrFlowFailed,
+	queue.ErrQueueFull,
 }
 
 // Perform runs a step on a store. Errors that the model predicts become part of
@@ -92,7 +93,7 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	case DeleteQueue:
 		a.Count, err = s.DeleteQueue(ctx, st.Queue)
 	case Pause:
-		err = s.Pause(ctx, st.Queue, queue.PauseOptions{})
+		err = s.Pause(ctx, st.Queue, queue.PauseOptions{For: st.Delay})
 	case Resume:
 		err = s.Resume(ctx, st.Queue, queue.ResumeOptions{})
 	case Namespace:
@@ -140,7 +141,7 @@ func messages(st Step) []queue.Message {
 	var ms []queue.Message
 	for i, id := range st.IDs {
 		m := queue.Message{
-			ID: id, Payload: Payload(id, 0), Key: nth(st.Keys, i), Delay: st.Delay, IfExists: st.IfExists,
+			ID: id, Payload: Payload(id, 0), Key: nth(st.Keys, i), Delay: st.Delay, TTL: st.TTL, IfExists: st.IfExists,
 			Unique: nth(st.Uniques, i), Priority: st.Priority, Retention: st.Retention,
 		}
 		if m.Unique != "" {
@@ -161,7 +162,7 @@ func periodicOf(st Step) queue.Periodic {
 	s := st.Schedule
 	p := queue.Periodic{
 		Queue: st.Queue, Name: s.Name, Every: s.Every, SkipMissed: s.SkipMissed, KeepAll: s.KeepAll,
-		Message: queue.Message{ID: s.ID, Payload: Payload(s.Name, 0), Key: s.Key, Priority: s.Priority},
+		Message: queue.Message{ID: s.ID, Payload: Payload(s.Name, 0), Key: s.Key, Priority: s.Priority, TTL: s.TTL},
 	}
 	if s.Minutes != 0 {
 		p.Cron = fmt.Sprintf(cronFormat, s.Minutes)

@@ -74,7 +74,7 @@ func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 func entry(e queue.Entry) (Entry, error) {
 	s := Entry{
 		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key,
-		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore),
+		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore), NotAfter: millis(e.NotAfter),
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: errorText(e.LastError),
 		Returned: e.Returned, Fence: e.Fence, Deadline: millis(e.Deadline), Overdue: e.Overdue,
 		Failed: e.FailedName, Space: e.Namespace, EndedAt: millis(e.EndedAt),
@@ -112,7 +112,7 @@ func listPeriodic(ctx context.Context, s queue.Store, name string) (out []Period
 	for _, p := range list {
 		listed := Schedule{
 			Name: p.Name, Every: p.Every, SkipMissed: p.SkipMissed, KeepAll: p.KeepAll,
-			ID: p.Message.ID, Key: p.Message.Key, Priority: p.Message.Priority,
+			ID: p.Message.ID, Key: p.Message.Key, Priority: p.Message.Priority, TTL: p.Message.TTL,
 		}
 		if p.Cron != "" {
 			if _, err := fmt.Sscanf(p.Cron, cronFormat, &listed.Minutes); err != nil {

@@ -139,7 +139,7 @@ func (m *Model) fire(s *schedule) {
 // enqueuePeriodic adds the message of s, or returns the one that it is skipped for.
 func (m *Model) enqueuePeriodic(s *schedule, id string) (_ *message, kept bool) {
 	previous := m.at(s.previous)
-	if previous != nil && slices.Contains([]phase{pending, released, unhandled}, previous.phase) {
+	if previous != nil && !m.late(previous) && slices.Contains([]phase{pending, released, unhandled}, previous.phase) {
 		if !s.KeepAll {
 			m.reach("periodic: a tick is skipped while the previous one waits")
 			return previous, true
@@ -147,7 +147,10 @@ func (m *Model) enqueuePeriodic(s *schedule, id string) (_ *message, kept bool) 
 		m.reach("periodic: KeepAll adds to an unclaimed tick")
 	}
 	x := &message{place: place{queue: s.queue}, id: cmp.Or(s.ID, id), key: s.Key, priority: s.Priority, content: Content{Source: s.Name}}
+	x.notAfter = m.later(s.TTL)
+	m.uncapped = true
 	x, kept, _ = m.add(x, queue.Keep) // only a unique key or a flow can be refused
+	m.uncapped = false
 	if kept {
 		m.reach("periodic: a tick is skipped while its fixed ID is live")
 	}

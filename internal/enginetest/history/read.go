@@ -55,7 +55,8 @@ func (m *Model) read(st Step, got *Result) (want Result) {
 func (m *Model) gauges(name string) queue.QueueStatus {
 	q := m.queue(name)
 	g := queue.QueueStatus{
-		Paused: q.paused, FailedNamespace: q.namespace, Counters: q.counters, Settings: q.settings,
+		Paused: m.paused(name), PausedUntil: m.pausedUntil(name),
+		FailedNamespace: q.namespace, Counters: q.counters, Settings: q.settings,
 		Periodic: uint64(len(m.schedulesOf(name))),
 		Failed:   uint64(len(m.all(func(x *message) bool { return x.queue == name && x.phase == failed }))),
 	}
@@ -116,7 +117,7 @@ func (m *Model) entry(x *message, got Entry) Entry {
 	s := Entry{
 		Queue: x.queue, ID: x.id, Gen: x.gen, Key: x.key, EnqueuedAt: x.enqueuedAt, Priority: x.priority,
 		Attempts: x.attempts, Uncounted: x.uncounted, Expiries: x.expiries, LastError: x.lastError,
-		NotBefore: x.notBefore, Children: x.children, LostChild: m.hasChild(x, (*message).lostChild),
+		NotBefore: x.notBefore, NotAfter: x.notAfter, Children: x.children, LostChild: m.hasChild(x, (*message).lostChild),
 	}
 	for _, child := range m.childrenOf(x) {
 		if child.live() {

@@ -31,6 +31,9 @@ type Result struct {
 	// ended it as cancelled.
 	Cancelled bool `json:"cancelled,omitempty"`
 
+	// Expired is set if a retry ended the message as expired.
+	Expired bool `json:"expired,omitempty"`
+
 	Outcomes []Fate     `json:"outcomes,omitempty"` // outcome, children; enqueue: the failed root
 	Periodic []Periodic `json:"periodic,omitempty"` // list periodic
 
@@ -88,6 +91,7 @@ type Entry struct {
 	Key        string      `json:"key,omitempty"`
 	EnqueuedAt int64       `json:"enqueued_at"`
 	NotBefore  int64       `json:"not_before,omitempty"`
+	NotAfter   int64       `json:"not_after,omitempty"`
 	Attempts   uint64      `json:"attempts,omitempty"`
 	Uncounted  uint64      `json:"uncounted,omitempty"`
 	Expiries   uint64      `json:"expiries,omitempty"`

@@ -66,6 +66,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		}
 		x.uncounted++
 		q.counters.Released++
+		m.endIfLate(x)
 	case Retry:
 		x.expiries = counted
 		x.lastError = cmp.Or(st.Cause, x.lastError)
@@ -78,7 +79,10 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		x.phase = retried
 		x.notBefore = m.later(st.Delay)
 		q.counters.Retried++
-		want.Until = x.notBefore
+		want.Expired = m.endIfLate(x)
+		if !want.Expired {
+			want.Until = x.notBefore
+		}
 	case Extend:
 		if x.phase == reaped && m.keyLeased(x) {
 			return stale(x)
@@ -114,6 +118,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		}
 		x.content.Checkpoint = checkpointOf(st)
 		x.uncountedExpiries = counted
+		x.notAfter = 0
 	}
 	return want
 }

@@ -65,6 +65,7 @@ type Step struct {
 
 	Keys      []string       `json:"keys,omitempty"`
 	NotBefore int64          `json:"not_before,omitempty"`
+	TTL       time.Duration  `json:"ttl,omitempty"`
 	IfExists  queue.IfExists `json:"if_exists,omitempty"`
 	Uniques   []string       `json:"uniques,omitempty"`
 	UniqueFor time.Duration  `json:"unique_for,omitempty"`
@@ -84,7 +85,7 @@ type Step struct {
 	Lease  time.Duration `json:"lease,omitempty"`  // claim, load, extend; 0: no deadline
 	Holder string        `json:"holder,omitempty"` // claim, load: the calling process; empty: WithoutHolder
 
-	Delay   time.Duration `json:"delay,omitempty"`   // enqueue, release, retry, advance
+	Delay   time.Duration `json:"delay,omitempty"`   // enqueue, release, retry, pause, advance
 	Most    uint64        `json:"most,omitempty"`    // MaxFailures or MaxExpiries
 	Cause   string        `json:"cause,omitempty"`   // retry, fail
 	As      string        `json:"as,omitempty"`      // fail
@@ -114,6 +115,7 @@ type Schedule struct {
 	ID         string        `json:"id,omitempty"`
 	Key        string        `json:"key,omitempty"`
 	Priority   int           `json:"priority,omitempty"`
+	TTL        time.Duration `json:"ttl,omitempty"`
 }
 
 // With returns the step with receipt filled in wherever one is required.

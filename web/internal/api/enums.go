@@ -14,22 +14,22 @@ import (
 var enums = map[string][]string{
 	"AttemptEnd": {"completed", "retried", "failed", "cancelled", "reaped", "released", "snoozed", "unhandled"},
 	"BlockerReason": {
-		"generation", "children", "unhandled_kind", "backoff", "schedule", "key", "import", "paused",
+		"expired", "generation", "children", "unhandled_kind", "backoff", "schedule", "key", "import", "paused",
 		"concurrency", "rate", "priority", "workers",
 	},
 	"ErrorCode": errorCodes(),
 	"FindingCode": {
-		"unclaimed", "paused", "limited", "unreadable", "importing", "overdue_leases", "overdue_ticks", "unhandled_kind",
+		"unclaimed", "paused", "limited", "unreadable", "queue_full", "importing", "overdue_leases", "overdue_ticks", "unhandled_kind",
 		"suspect_clock", "low_space", "stuck_lock", "needs_recovery", "too_few_replicas", "unavailable", "damaged_index",
 	},
 	"HistoryRange": {"hour", "day"},
 	"IfExists":     {"refuse", "keep", "replace"},
 	"ReapCause":    {"deadline", "worker_died", "operator"},
 	"ReturnReason": {"reaped", "retried", "released", "unhandled", "reprocessed"},
-	"ReturnResult": {"retried", "reaped", "failed", "cancelled"},
+	"ReturnResult": {"retried", "reaped", "failed", "cancelled", "expired"},
 	"Severity":     {"healthy", "warning", "problem", "outage"},
-	"StateFilter":  {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "finished"},
-	"State":        {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "unknown"},
+	"StateFilter":  {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "expired", "finished"},
+	"State":        {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "expired", "unknown"},
 }
 
 func errorCodes() []string {

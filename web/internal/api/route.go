@@ -53,7 +53,7 @@ func (s *Server) routeHandler(r route) http.Handler {
 		out, err := s.call(w, req, r)
 		if err != nil {
 			line, status := s.errorResponse(err)
-			if line.Code == "too_many_waits" {
+			if line.Code == "too_many_waits" || line.Code == "queue_full" {
 				w.Header().Set("Retry-After", "1")
 			}
 			writeJSON(w, status, line)

@@ -45,7 +45,7 @@ var routes = []route{
 	get("/v1/health", "List what keeps messages from running, with remedies. Unlike /healthz, it returns 200 during an outage.", health),
 	get("/v1/history", "Get the counts and rates that this server has sampled.", history),
 	get("/v1/stats", "Get this server's commit statistics. File engine only.", stats),
-	post("/v1/pause", smallBody, "Stop claims from a queue.", pause),
+	post("/v1/pause", smallBody, "Stop claims from a queue or one of its groups, for a time or until it is resumed.", pause),
 	post("/v1/resume", smallBody, "Allow claims from a paused queue.", resume),
 	post("/v1/configure", smallBody, "Change some of a queue's settings and return all of them.", configure),
 	post("/v1/delete-queue", smallBody, "Delete a queue and all its messages, including processing and failed ones.", deleteQueue),

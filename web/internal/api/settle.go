@@ -50,10 +50,14 @@ type releaseIn struct {
 	receiptIn
 	DelayMS   int64 `json:"delay_ms" doc:"the delay before the next attempt; default: 0"`
 	Unhandled bool  `json:"unhandled" doc:"this worker has no handler for the message's kind, which the health report then names; also set a delay"`
+
+	PauseMS    int64  `json:"pause_ms" doc:"also pause the message's queue for this long, in the same commit, as after HTTP 429"`
+	PauseGroup string `json:"pause_group" doc:"with pause_ms: pause only this group, normally the message's own"`
 }
 
 type releaseOut struct {
 	Cancelled bool `json:"cancelled,omitempty" doc:"the message ended as cancelled instead"`
+	Expired   bool `json:"expired,omitempty" doc:"the message ended as expired instead"`
 }
 
 func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
@@ -62,8 +66,23 @@ func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
 	if err := forms.SetDuration(&o.Delay, "delay_ms", in.DelayMS); err != nil {
 		return releaseOut{}, err
 	}
-	done, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change { return queue.ReleaseChange{Receipt: r, Options: o} })
-	return releaseOut{done.Returned.Cancelled}, err
+	pause := queue.PauseOptions{Group: in.PauseGroup}
+	if err := forms.SetDuration(&pause.For, "pause_ms", in.PauseMS); err != nil {
+		return releaseOut{}, err
+	}
+	if pause.Group != "" && pause.For == 0 {
+		return releaseOut{}, badf("pause_group requires pause_ms")
+	}
+	r, err := queue.ParseReceipt(in.Receipt)
+	if err != nil {
+		return releaseOut{}, err
+	}
+	changes := []queue.Change{queue.ReleaseChange{Receipt: r, Options: o}}
+	if pause.For != 0 {
+		changes = append(changes, queue.PauseChange{Queue: r.Queue, Options: pause})
+	}
+	done, err := uncertain.Apply(ctx, s.Store, changes...)
+	return releaseOut{done.Returned.Cancelled, done.Returned.Expired}, err
 }
 
 type retryIn struct {
@@ -135,7 +154,7 @@ type failIn struct {
 
 type failOut struct {
 	FailedName string `json:"failed_name"`
-	releaseOut
+	Cancelled  bool   `json:"cancelled,omitempty" doc:"the message ended as cancelled instead"`
 }
 
 func fail(ctx context.Context, s *Server, in failIn) (failOut, error) {
@@ -148,7 +167,7 @@ func fail(ctx context.Context, s *Server, in failIn) (failOut, error) {
 	if u != nil {
 		name = u.Failed
 	}
-	return failOut{name, releaseOut{name == ""}}, err
+	return failOut{name, name == ""}, err
 }
 
 type reapIn struct {

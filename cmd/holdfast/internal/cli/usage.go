@@ -69,6 +69,7 @@ func usageFromCobra(sess *session.Session, root *cobra.Command, err error) error
 var fieldFlags = map[string]string{
 	"Cron": "cron", "Every": "every", "Headers": "header", "Kind": "kind", "Priority": "priority", "Progress": "progress",
 	"Result": "result", "Retention": "retention", "Unique": "unique", "UniqueFor": "unique-for", "Zone": "zone",
+	"Delay": "delay", "NotAfter": "not-after", "NotBefore": "at", "TTL": "ttl",
 }
 
 // nameFlag rewrites a queue.FieldError in terms of the flags of cmd.

@@ -37,6 +37,7 @@ var ranges = []keyRange{
 	byState("head", "ready", 1),
 	index("key", "holdfast_messages INDEXED BY holdfast_by_key WHERE key <> '' AND", word("queue"), text("key"), digit("key_rank"), number("seq")),
 	index("lease", "holdfast_messages INDEXED BY holdfast_by_lease WHERE state = 'processing' AND", word("queue"), text("holder"), text("boot_id"), number("lease_end"), number("seq")),
+	index("notafter", "holdfast_messages INDEXED BY holdfast_by_not_after WHERE not_after <> 0 AND", number("not_after"), word("queue"), number("seq")),
 	primary("note", notes, word("queue"), word("name")),
 	index("origin", "holdfast_failed INDEXED BY holdfast_failed_by_queue WHERE", word("queue"), word("namespace"), word("name")),
 	primary("periodic", periodic, word("queue"), word("name")),

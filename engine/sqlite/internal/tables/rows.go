@@ -95,6 +95,7 @@ func (r *queueRow) columns(list []column) []column {
 		{"total_reaped", &c.Reaped}, {"total_failed", &c.Failed}, {"total_reprocessed", &c.Reprocessed},
 		{"total_cleared", &c.Cleared}, {"total_purged", &c.Purged}, {"total_damaged", &c.Damaged},
 		{"paused_at", &r.Pause.At}, {"paused_until", &r.Pause.Until},
+		{"expiring", &n.Expiring}, {"total_expired", &c.Expired}, {"max_pending", &s.MaxPending},
 		{"waiting_since", &r.WaitingSince}, {"live_bytes", &n.Bytes}, {"failed_bytes", &n.FailedBytes},
 	}...)
 }
@@ -142,6 +143,7 @@ type liveRow struct {
 	// These make the SQL indexes sort like core's.
 	keyHead, prioritized            bool
 	keyRank, priorityRank, leaseEnd int64
+	notAfter                        int64
 }
 
 // never is the lease_end of a lease without a deadline.
@@ -152,6 +154,9 @@ func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
 	if m.Lease != nil {
 		r.lease = *m.Lease
 		r.leaseEnd = cmp.Or(m.Lease.BootDeadline, m.Lease.Deadline, never)
+	}
+	if m.Meta != nil && m.State != queue.Processing {
+		r.notAfter = m.Meta.NotAfter
 	}
 	if m.Meta != nil && m.Meta.Priority > 0 && m.State == queue.Ready {
 		r.prioritized = true
@@ -178,7 +183,7 @@ func (r *liveRow) columns(list []column) []column {
 		{"label", &l.Label}, {"holder", &l.Holder}, {"boot_id", &l.BootID}, {"lease_end", &r.leaseEnd},
 		{"progress", &l.Progress}, {"prioritized", &r.prioritized}, {"priority_rank", &r.priorityRank},
 		{"delayed_at", &r.DelayedAt}, {"renewed_at", &l.RenewedAt},
-		{"claimed_at", &l.ClaimedAt},
+		{"claimed_at", &l.ClaimedAt}, {"not_after", &r.notAfter},
 	}...)
 }
 

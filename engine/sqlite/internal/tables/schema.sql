@@ -17,11 +17,13 @@ CREATE TABLE holdfast_queues (
   processing        INTEGER NOT NULL DEFAULT 0,
   failed            INTEGER NOT NULL DEFAULT 0,
   waiting           INTEGER NOT NULL DEFAULT 0, -- blocked parents with live children
+  expiring          INTEGER NOT NULL DEFAULT 0, -- pending messages with a not_after
   periodic          INTEGER NOT NULL DEFAULT 0,
   live_bytes        INTEGER NOT NULL DEFAULT 0, -- of payloads
   failed_bytes      INTEGER NOT NULL DEFAULT 0,
   waiting_since     INTEGER NOT NULL DEFAULT 0, -- ready messages have seen no claim since then
   retention_ms      INTEGER NOT NULL DEFAULT 0,
+  max_pending       INTEGER NOT NULL DEFAULT 0,
   concurrency       INTEGER NOT NULL DEFAULT 0,
   rate              INTEGER NOT NULL DEFAULT 0,
   per_ms            INTEGER NOT NULL DEFAULT 0,
@@ -46,6 +48,7 @@ CREATE TABLE holdfast_queues (
   total_reprocessed INTEGER NOT NULL DEFAULT 0,
   total_cleared     INTEGER NOT NULL DEFAULT 0,
   total_cancelled   INTEGER NOT NULL DEFAULT 0,
+  total_expired     INTEGER NOT NULL DEFAULT 0,
   total_purged      INTEGER NOT NULL DEFAULT 0,
   total_damaged     INTEGER NOT NULL DEFAULT 0
 ) STRICT, WITHOUT ROWID;
@@ -64,6 +67,7 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
   enqueued_at   INTEGER NOT NULL DEFAULT 0,
   not_before    INTEGER NOT NULL DEFAULT 0,
   delayed_at    INTEGER NOT NULL DEFAULT 0, -- when not_before was computed, unless the producer chose it
+  not_after     INTEGER NOT NULL DEFAULT 0, -- when it expires; 0 while it is processing
   attempts      INTEGER NOT NULL DEFAULT 0,
   uncounted     INTEGER NOT NULL DEFAULT 0, -- attempts that were released or reprocessed
   expiries      INTEGER NOT NULL DEFAULT 0, -- attempts that were reaped
@@ -89,6 +93,8 @@ CREATE INDEX holdfast_by_state ON holdfast_messages (state, key_head, queue, seq
 CREATE INDEX holdfast_by_time ON holdfast_messages (queue, not_before, seq) WHERE state = 'scheduled';
 
 CREATE INDEX holdfast_by_delay ON holdfast_messages (delayed_at, queue, seq) WHERE state = 'scheduled' AND delayed_at <> 0;
+
+CREATE INDEX holdfast_by_not_after ON holdfast_messages (not_after, queue, seq) WHERE not_after <> 0;
 
 CREATE INDEX holdfast_unhandled ON holdfast_messages (queue, seq) WHERE returned = 'unhandled';
 
@@ -136,7 +142,7 @@ CREATE TABLE holdfast_notes ( -- has a rowid, so that a search reads no results
   child_queue TEXT NOT NULL DEFAULT '',
   id          TEXT NOT NULL DEFAULT '',
   generation  TEXT NOT NULL DEFAULT '',
-  state       TEXT NOT NULL DEFAULT '', -- completed, failed or cancelled
+  state       TEXT NOT NULL DEFAULT '', -- completed, failed, cancelled or expired
   ended_at    INTEGER NOT NULL DEFAULT 0,
   namespace   TEXT NOT NULL DEFAULT '',
   failed_name TEXT NOT NULL DEFAULT '',

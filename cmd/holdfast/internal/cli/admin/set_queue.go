@@ -76,6 +76,8 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 			q.FailedNamespace = value
 		case "retention":
 			s.Retention, err = flagval.ParseDuration(value)
+		case "max_pending":
+			s.MaxPending, err = strconv.Atoi(value)
 		case "concurrency":
 			s.Concurrency, err = strconv.Atoi(value)
 		case "rate":
@@ -84,7 +86,7 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 			ok = false
 		}
 		if !ok || err != nil {
-			return q, clierr.Usagef("invalid setting %q; examples are failed_namespace=NAME, retention=24h, concurrency=4 and rate=30/1s", arg)
+			return q, clierr.Usagef("invalid setting %q; examples are failed_namespace=NAME, retention=24h, max_pending=1000, concurrency=4 and rate=30/1s", arg)
 		}
 		if bad, ok := errors.AsType[*queue.FieldError](validate.Settings(q.Settings)); ok {
 			bad.Field = name
@@ -119,5 +121,5 @@ func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus)
 	if s.Rate > 0 {
 		rate = fmt.Sprint(s.Rate, "/", s.Per)
 	}
-	sess.Printf("failed_namespace=%s\nretention=%s\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.Concurrency, rate)
+	sess.Printf("failed_namespace=%s\nretention=%s\nmax_pending=%d\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.MaxPending, s.Concurrency, rate)
 }

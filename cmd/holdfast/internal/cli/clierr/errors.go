@@ -41,6 +41,7 @@ var (
 var (
 	ErrLive      = errors.New("has not finished")
 	ErrFailed    = errors.New("failed")
+	ErrExpired   = errors.New("was not started in time")
 	ErrCancelled = errors.New("was cancelled")
 	ErrUnknown   = errors.New("is unknown")
 )

@@ -17,10 +17,15 @@ const (
 	ExitFailed    = 6
 	ExitCancelled = 7
 	ExitUnknown   = 8
+	ExitExpired   = 9
+
+	// ExitQueueFull is EX_TEMPFAIL of sysexits.h. A command under "holdfast work"
+	// that passes it on is tried again later.
+	ExitQueueFull = 75
 )
 
 // severity orders the exit codes from the best to the worst.
-var severity = []int{ExitDone, ExitNothing, ExitUnknown, ExitCancelled, ExitFailed, ExitRefused, ExitUsage, ExitIO, ExitOperator}
+var severity = []int{ExitDone, ExitNothing, ExitUnknown, ExitCancelled, ExitExpired, ExitFailed, ExitQueueFull, ExitRefused, ExitUsage, ExitIO, ExitOperator}
 
 // Worse returns the more severe of two exit codes.
 func Worse(a, b int) int {

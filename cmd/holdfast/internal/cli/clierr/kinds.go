@@ -64,6 +64,7 @@ var Kinds = []Kind{
 	{ErrLive, "live", ExitNothing, "holdfast wait {queue} --message {id} {store}"},
 	{ErrFailed, "message_failed", ExitFailed, "holdfast failed show {name} --namespace {namespace} {store}"},
 	{ErrCancelled, "message_cancelled", ExitCancelled, ""},
+	{ErrExpired, "message_expired", ExitExpired, ""},
 	{ErrUnknown, "message_unknown", ExitUnknown, "holdfast set --queue {queue} {store}"},
 
 	// Import errors precede the errors they wrap. Package importv1 overrides most
@@ -123,6 +124,7 @@ var Kinds = []Kind{
 	{queue.ErrInvalid, "invalid", ExitUsage, "{command} --help"},
 	{queue.ErrFlowFailed, "flow_failed", ExitRefused, "holdfast children {queue} {id} {store}"},
 	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} {store}"},
+	{queue.ErrQueueFull, "queue_full", ExitQueueFull, "holdfast status {queue} {store}"},
 	{queue.ErrFull, "full", ExitRefused, "holdfast health {store}"},
 
 	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} {store}"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/uncertain"
@@ -15,29 +16,49 @@ import (
 
 // ReleaseCommand returns the release command.
 func ReleaseCommand(sess *session.Session) *cobra.Command {
-	var delay string
+	var delay, length string
+	var pause queue.PauseOptions
 	var unhandled bool
 	cmd := &cobra.Command{
 		Use:   "release RECEIPT...",
 		Short: "Return claimed messages without counting a failure",
 		Long: `Put claimed messages back in their queue. The attempt does not count as a
 failure. With --unhandled, "holdfast health" reports the message's kind until
-another worker claims it.`,
+another worker claims it.
+
+With --pause, the same commit pauses the queue, or only the group that --group
+names. Use it when a service asks you to stop calling it for a while.`,
 		Example: `  holdfast release "$receipt"
-  holdfast release "$receipt" --delay 10m`,
+  holdfast release "$receipt" --delay 10m
+  holdfast release "$receipt" --pause 60s --group acme`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := flagval.ParseDelay(delay)
 			if err != nil {
 				return err
 			}
+			switch {
+			case cmd.Flags().Changed("pause"):
+				pause.For, err = flagval.ParseLength("--pause", length)
+			case pause.Group != "":
+				err = clierr.Usagef("--group requires --pause")
+			}
+			if err != nil {
+				return err
+			}
 			return eachReceipt(sess, cmd, args, "released", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				out, err := uncertain.Apply(ctx, s, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d, Unhandled: unhandled}})
+				changes := []queue.Change{queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d, Unhandled: unhandled}}}
+				if pause.For != 0 {
+					changes = append(changes, queue.PauseChange{Queue: r.Queue, Options: pause})
+				}
+				out, err := uncertain.Apply(ctx, s, changes...)
 				return func() { printSettled(sess, r, "released", out.Returned) }, err
 			})
 		},
 	}
 	cmd.Flags().StringVar(&delay, "delay", "0s", "wait this `DURATION` before the next attempt")
 	cmd.Flags().BoolVar(&unhandled, "unhandled", false, "record that this worker has no handler for the kind")
+	cmd.Flags().StringVar(&length, "pause", "", "also pause the queue for this `DURATION`")
+	cmd.Flags().StringVar(&pause.Group, "group", "", "with --pause, pause only this `GROUP`")
 	return cmd
 }

@@ -21,7 +21,7 @@ type SettledLine struct {
 	Receipt    string     `json:"receipt"`
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
-	Result     string     `json:"result"` // acked, released, retried, failed or cancelled
+	Result     string     `json:"result"` // acked, released, retried, failed, cancelled or expired
 	FailedName string     `json:"failed_name,omitempty"`
 	NotBefore  *time.Time `json:"not_before,omitempty"` // set by a delayed retry
 }
@@ -31,6 +31,8 @@ func resultOf(out queue.Returned, usual string) string {
 	switch {
 	case out.Cancelled:
 		return "cancelled"
+	case out.Expired:
+		return "expired"
 	case out.FailedName != "":
 		return "failed"
 	}

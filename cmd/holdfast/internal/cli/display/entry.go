@@ -81,6 +81,9 @@ func BlockerText(b queue.Blocker) string {
 // messages have. An unused one has an empty value or is left out.
 func OptionalFields(e queue.Entry) [][2]string {
 	fields := [][2]string{{"kind", e.Kind}, {"progress", string(AppendCompact(nil, e.Progress))}}
+	if !e.NotAfter.IsZero() {
+		fields = append(fields, [2]string{"not after", Time(e.NotAfter)})
+	}
 	if e.Priority != 0 {
 		fields = append(fields, [2]string{"priority", strconv.Itoa(e.Priority)})
 	}
@@ -108,6 +111,9 @@ func SettingsText(s queue.Settings) []string {
 	var words []string
 	if s.Retention != 0 {
 		words = append(words, fmt.Sprint("retention=", s.Retention))
+	}
+	if s.MaxPending != 0 {
+		words = append(words, fmt.Sprint("max_pending=", s.MaxPending))
 	}
 	if s.Concurrency != 0 {
 		words = append(words, fmt.Sprint("concurrency=", s.Concurrency))

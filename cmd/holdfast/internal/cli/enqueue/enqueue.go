@@ -38,14 +38,14 @@ func Command(sess *session.Session) *cobra.Command {
 		Short: "Add messages to a queue",
 		Long: `Add a message to a queue. The payload is one JSON value of up to 16 MiB, read
 from the argument, --file or stdin. The message is durable when the command
-succeeds.
+succeeds. If the queue is at its max_pending, the exit status is 75.
 
 With --ndjson, each input line is a message. Invalid lines are reported and
 skipped. For per-message options and flows, see "holdfast help envelopes".
 
 With --wait, print the message's result and exit with 0 if it completed, 6 if it
-failed, 7 if it was cancelled, or 1 on --timeout. The outcome is kept for an
-hour unless the message or queue has a retention.`,
+failed, 7 if it was cancelled, 9 if it expired, or 1 on --timeout. The outcome
+is kept for an hour unless the message or queue has a retention.`,
 		Example: `  holdfast enqueue mail '{"to":"ada@example.com"}'
   holdfast enqueue mail '"reminder"' --delay 2d --id remind-42
   holdfast enqueue chat '{"text":"hi"}' --key room-7

@@ -19,6 +19,7 @@ type messageFlags struct {
 	queue.Message
 	headers                   []string
 	file, ifExists, delay, at string
+	ttl, notAfter             string
 }
 
 // addTemplate adds the flags that also apply to a periodic message.
@@ -28,6 +29,7 @@ func (f *messageFlags) addTemplate(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Key, "key", "", "deliver messages with this `KEY` in order, one at a time")
 	flags.IntVar(&f.Priority, "priority", 0, "priority `N` from 0 to 1000; higher is claimed first")
 	flags.DurationVar(&f.Retention, "retention", 0, "keep the outcome for this long (default: the queue's retention)")
+	flags.StringVar(&f.ttl, "ttl", "", "expire it unless it starts within this `DURATION`")
 	flags.StringVar(&f.Kind, "kind", "", "message `KIND`, used to choose a handler")
 	flags.StringArrayVar(&f.headers, "header", nil, "a header as `NAME=VALUE`; may be repeated")
 }
@@ -37,6 +39,7 @@ func (f *messageFlags) addAll(flags *pflag.FlagSet) {
 	flags.StringVar(&f.ifExists, "if-exists", "refuse", "`ACTION` for a duplicate ID or unique key: refuse, keep or replace")
 	flags.StringVar(&f.delay, "delay", "", "deliver after this `DURATION`, such as 10m or 2d")
 	flags.StringVar(&f.at, "at", "", "deliver at this `TIME`, such as 2030-01-31T08:00:00Z")
+	flags.StringVar(&f.notAfter, "not-after", "", "expire it unless it starts before this `TIME`")
 	flags.StringVar(&f.Unique, "unique", "", "treat other messages with this unique `KEY` as duplicates")
 	flags.DurationVar(&f.UniqueFor, "unique-for", 0, "remember the unique key this long after completion; 0: not at all (default 24h)")
 }
@@ -66,16 +69,33 @@ func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
 	if flags.Changed("unique-for") && f.UniqueFor == 0 {
 		f.UniqueFor = queue.UniqueWhileLive
 	}
+	if flags.Changed("ttl") {
+		f.TTL, err = flagval.ParseLength("--ttl", f.ttl)
+		if err != nil {
+			return err
+		}
+	}
+	if flags.Changed("not-after") {
+		f.NotAfter, err = parseTime("--not-after", f.notAfter)
+		if err != nil {
+			return err
+		}
+	}
 	switch set := flags.Changed; {
 	case set("delay") && set("at"):
 		return clierr.Usagef("give --delay or --at, not both")
 	case set("delay"):
 		f.Delay, err = flagval.ParseDelay(f.delay)
 	case set("at"):
-		f.NotBefore, err = time.Parse(time.RFC3339, f.at)
-		if err != nil {
-			return clierr.Usagef("--at %q: must be a time such as 2026-01-31T08:00:00Z or 2026-01-31T08:00:00+01:00", f.at)
-		}
+		f.NotBefore, err = parseTime("--at", f.at)
 	}
 	return err
+}
+
+func parseTime(flag, text string) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return t, clierr.Usagef("%s %q: must be a time such as 2026-01-31T08:00:00Z or 2026-01-31T08:00:00+01:00", flag, text)
+	}
+	return t, nil
 }

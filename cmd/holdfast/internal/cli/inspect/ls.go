@@ -103,7 +103,7 @@ pass to commands such as ack and release.`,
 	}
 	f.Add(cmd)
 	selected.Add(cmd)
-	cmd.Flags().StringVar(&f.state, "state", "", "only this `STATE`: pending (ready, scheduled, blocked), processing or finished (completed, failed, cancelled)")
+	cmd.Flags().StringVar(&f.state, "state", "", "only this `STATE`: pending (ready, scheduled, blocked), processing or finished (completed, failed, cancelled, expired)")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "only expired leases; QUEUE is then optional")
 	return cmd
 }

@@ -183,6 +183,8 @@ func (q *Query) print(sess *session.Session, out queue.Outcome) error {
 		if out.Error != string(queue.Cancelled) {
 			err = fmt.Errorf("%w: %s", err, out.Error)
 		}
+	case queue.Expired:
+		err = fmt.Errorf("%w: %s", clierr.ErrExpired, out.Error)
 	case queue.Unknown:
 		err = fmt.Errorf("%w: no message has exactly this ID, or it finished without a retention", clierr.ErrUnknown)
 	}

@@ -41,7 +41,7 @@ A pause never shortens an earlier one. To do that, resume the queue first.`,
 			return eachQueue(sess, cmd, args, "paused", pause, isNew)
 		},
 	}
-	cmd.Flags().StringVar(&length, "for", "", "resume automatically after this `duration`")
+	cmd.Flags().StringVar(&length, "for", "", "resume automatically after this `DURATION`")
 	return cmd
 }
 

@@ -39,12 +39,13 @@ func RatesOf(before, now *Snapshot, name string) Rates {
 func totalIn(c queue.Counters) uint64 { return c.Enqueued + c.Reprocessed }
 
 func totalOut(c queue.Counters) uint64 {
-	return c.Superseded + c.Completed + c.Failed + c.Cleared + c.Cancelled
+	return c.Superseded + c.Completed + c.Failed + c.Cleared + c.Cancelled + c.Expired
 }
 
 func decreased(was, is queue.Counters) bool {
 	return is.Enqueued < was.Enqueued || is.Reprocessed < was.Reprocessed || is.Superseded < was.Superseded ||
-		is.Completed < was.Completed || is.Failed < was.Failed || is.Cleared < was.Cleared || is.Cancelled < was.Cancelled
+		is.Completed < was.Completed || is.Failed < was.Failed || is.Cleared < was.Cleared || is.Cancelled < was.Cancelled ||
+		is.Expired < was.Expired
 }
 
 // differs compares rates, treating unknown as zero.

@@ -120,7 +120,7 @@ func Print(ctx context.Context, sess *session.Session, st filestore.Inspection) 
 		t.Flush()
 		for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
 			if st.Queues[name].Paused {
-				sess.Printf("%s is paused\n", name)
+				sess.Printf("%s is %s\n", name, pauseNote(st.Queues[name]))
 			}
 			if notes := featureNotes(st.Queues[name]); notes != nil {
 				sess.Printf("%s has %s\n", name, strings.Join(notes, ", "))

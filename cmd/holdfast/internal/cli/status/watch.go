@@ -142,7 +142,7 @@ func QueueNote(q queue.QueueStatus) string {
 		notes = append(notes, display.Uint(q.Overdue)+" overdue")
 	}
 	if q.Paused {
-		notes = append(notes, "paused")
+		notes = append(notes, pauseNote(q))
 	}
 	if q.Importing {
 		notes = append(notes, "importing")
@@ -150,10 +150,21 @@ func QueueNote(q queue.QueueStatus) string {
 	return strings.Join(append(notes, featureNotes(q)...), ", ")
 }
 
-// featureNotes describes a queue's flows, schedules and settings.
+// pauseNote describes the pause of a paused queue.
+func pauseNote(q queue.QueueStatus) string {
+	if q.PausedUntil.IsZero() {
+		return "paused"
+	}
+	return "paused until " + display.Time(q.PausedUntil)
+}
+
+// featureNotes describes a queue's flows, expiries, schedules and settings.
 func featureNotes(q queue.QueueStatus) (notes []string) {
 	if q.Waiting > 0 {
 		notes = append(notes, display.Plural(int64(q.Waiting), "blocked parent"))
+	}
+	if n := q.Counters.Expired; n > 0 {
+		notes = append(notes, display.Plural(int64(n), "expired message")+" so far")
 	}
 	if q.Periodic > 0 {
 		notes = append(notes, display.Plural(int64(q.Periodic), "periodic message"))

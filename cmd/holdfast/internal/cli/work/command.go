@@ -93,6 +93,13 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 	case end.Status.ExitStatus() == exDataErr:
 		return worker.Fail(commandError("", end))
 	case end.Status.ExitStatus() == exTempFail:
+		pause, invalid := requestedPause(end.StderrTail)
+		if invalid != nil {
+			log.Warn("the command gave no valid length for its pause", "error", invalid)
+		}
+		if pause != nil {
+			return clierr.Wrapf(pause, "%v", commandError("", end))
+		}
 		uncounted := m.Receipt.Attempt - 1 - m.Failures - m.Expiries
 		delay := doubled(firstLaterDelay, c.maxDelay, uncounted)
 		log.Info("the command asked to try later", "delay", delay)

@@ -1,0 +1,86 @@
+package worker
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// PauseQueue returns a handler result that returns the message without counting
+// a failure and, in the same commit, pauses its queue for d. Use it when a service
+// refuses all calls for a while, as with HTTP 429.
+//
+// Handlers that are running finish. No worker starts another until the pause is
+// over or Store.Resume ends it. The message keeps its place in the queue. A longer
+// pause stays in force. A d of 0 or less means one second.
+func PauseQueue(d time.Duration) error { return pause{length: pauseLength(d)} }
+
+// PauseGroup is like [PauseQueue], but pauses only the message's group. For a
+// message without a group it pauses the queue.
+func PauseGroup(d time.Duration) error { return pause{length: pauseLength(d), group: true} }
+
+// pauseLength keeps a missing Retry-After from causing a busy loop.
+func pauseLength(d time.Duration) time.Duration {
+	if d <= 0 {
+		return time.Second
+	}
+	return bounded(d)
+}
+
+type pause struct {
+	length time.Duration
+	group  bool
+}
+
+func (a pause) Error() string { return fmt.Sprintf("paused for %s", a.length) }
+
+func (a pause) verdict(v verdict) verdict {
+	v.action = ActionPause
+	v.least = a.length
+	v.most = a.length
+	v.pausesGroup = a.group
+	return v
+}
+
+// withPause adds the change that ActionPause needs for the delivery d.
+func (v verdict) withPause(d *queue.Delivery) verdict {
+	if v.action != ActionPause {
+		return v
+	}
+	c := queue.PauseChange{Queue: d.Receipt.Queue, Options: queue.PauseOptions{For: v.least}}
+	if v.pausesGroup {
+		c.Options.Group = groupOf(d)
+	}
+	v.followUps = []queue.Change{c}
+	return v
+}
+
+var errPaused = errors.New("another message has paused its queue or group")
+
+// pauses reports whether the verdict has a pause that applies to m.
+func (v verdict) pauses(m *job) bool {
+	if v.action != ActionPause {
+		return false
+	}
+	c := v.followUps[0].(queue.PauseChange)
+	return c.Queue == m.d.Receipt.Queue && (c.Options.Group == "" || c.Options.Group == groupOf(&m.d))
+}
+
+// releaseIfPaused releases a job that has not started, if a handler has asked for
+// a pause that is not committed yet. The release repeats that pause, so that the
+// job cannot be claimed again before it, even if the first one is delayed.
+func (w *worker) releaseIfPaused(m *job) bool {
+	at := slices.IndexFunc(w.jobs, func(other *job) bool { return other.verdict.pauses(m) })
+	if at < 0 {
+		return false
+	}
+	w.release(m, errPaused)
+	m.verdict.followUps = w.jobs[at].verdict.followUps
+	return true
+}
+
+// groupOf returns the group of a delivery. Messages have none yet.
+func groupOf(*queue.Delivery) string { return "" }

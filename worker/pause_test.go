@@ -1,0 +1,90 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// Two workers share a backlog of 1,000 messages while the service answers 429 for
+// a minute.
+func TestOnlyCallsInFlightAreMadeDuringABan(t *testing.T) {
+	for _, result := range []func(time.Duration) error{PauseQueue, PauseGroup} {
+		withFixture(t, func(s *fixture) {
+			for i := range 1000 {
+				s.enqueue(fmt.Sprint(i))
+			}
+			call := func(context.Context, *queue.Received[string]) error {
+				banned := s.at() < time.Minute
+				time.Sleep(100 * time.Millisecond)
+				if !banned {
+					return nil
+				}
+				s.note("refused")
+				return result(time.Minute)
+			}
+			o := Options{Concurrency: 10, Retry: RetryPolicy{MaxFailures: 1}}
+			first, second := s.start(o, call), s.start(o, call)
+			s.pass(2 * time.Minute)
+			first.wantStop()
+			second.wantStop()
+			want(t, "calls during the ban", len(s.noted()), 20)
+			want(t, "pause events", len(s.seen(EventPaused)), 20)
+			s.wantCounters("claimed 1020, completed 1000, released 20")
+		})
+	}
+}
+
+// The claim that replaces "quick" is still in progress when "refused" returns.
+func TestPauseStopsMessagesThatWereJustClaimed(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.tap.before = func(call string) error {
+			if strings.Contains(call, "ack") {
+				time.Sleep(5 * time.Second)
+			}
+			return nil
+		}
+		s.enqueue("quick", "refused", "claimed")
+		w := s.start(Options{Concurrency: 2}, func(_ context.Context, m *queue.Received[string]) error {
+			s.note(m.Value)
+			if m.Value == "quick" {
+				return nil
+			}
+			time.Sleep(2 * time.Second)
+			return PauseQueue(time.Hour)
+		})
+		s.pass(time.Minute)
+		w.wantStop()
+		want(t, "started", slices.Sorted(slices.Values(s.noted())), []string{"quick", "refused"})
+		want(t, "events", s.seen(EventPaused, EventReleased), []string{"paused refused", "released claimed"})
+	})
+}
+
+func TestPauseLength(t *testing.T) {
+	for given, length := range map[time.Duration]time.Duration{-1: time.Second, 0: time.Second, time.Hour: time.Hour} {
+		h := func(context.Context, *queue.Received[int]) error {
+			return fmt.Errorf("HTTP 429: %w", PauseGroup(given))
+		}
+		got := Try(t.Context(), h, 1, TryOptions{})
+		want(t, "action", got.Action, ActionPause)
+		want(t, "changes", got.Changes, []queue.Change{queue.PauseChange{Queue: "try", Options: queue.PauseOptions{For: length}}})
+	}
+}
+
+func TestExpiryWhileHandling(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		must(queue.New[string](s.store, "mail").Enqueue(t.Context(), "a", queue.EnqueueOptions{ID: "a", TTL: time.Second}))
+		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error {
+			time.Sleep(2 * time.Second)
+			return Snooze(0)
+		})
+		s.pass(time.Minute)
+		w.wantStop()
+		want(t, "events", s.seen(EventClaimed, EventSnoozed, EventExpired), []string{"claimed a", "expired a"})
+	})
+}
