@@ -11,19 +11,22 @@ import (
 type Blocker struct {
 	// Reason is the first of these codes that applies:
 	//
-	//	expired          it is past its NotAfter; the next claim or reap ends it
-	//	generation       Message is the older generation of its ID
-	//	children         Message is its first live child
-	//	unhandled_kind   the last worker had no handler for it
-	//	backoff          it was retried or snoozed with a delay
-	//	schedule         it was enqueued with a due time
-	//	key              Message is first in its key
-	//	import           an import into its queue is open
-	//	paused           its queue is paused
-	//	concurrency      Message is the oldest one in processing
-	//	rate             its queue is at its rate limit
-	//	priority         Message is ready and has a higher priority
-	//	workers          it only needs a worker with a free slot
+	//	expired            it is past its NotAfter; the next claim or reap ends it
+	//	generation         Message is the older generation of its ID
+	//	children           Message is its first live child
+	//	unhandled_kind     the last worker had no handler for it
+	//	backoff            it was retried or snoozed with a delay
+	//	schedule           it was enqueued with a due time
+	//	key                Message is first in its key
+	//	import             an import into its queue is open
+	//	paused             its queue is paused
+	//	concurrency        Message is the oldest one in processing
+	//	rate               its queue is at its rate limit
+	//	group_paused       its group is paused
+	//	group_concurrency  its group is at its concurrency limit
+	//	group_rate         its group is at its rate limit
+	//	priority           Message is ready and has a higher priority
+	//	workers            it only needs a worker with a free slot
 	Reason string
 
 	Message Ref       // the message that it waits for; zero: none
@@ -57,6 +60,12 @@ func (b Blocker) String() string {
 		return fmt.Sprintf("a slot under the queue's concurrency limit; %s has one", message)
 	case diag.BlockedByRate:
 		return "the queue's rate limit"
+	case diag.BlockedByGroupPause:
+		return "its group to be resumed"
+	case diag.BlockedByGroupConcurrency:
+		return "a slot under its group's concurrency limit"
+	case diag.BlockedByGroupRate:
+		return "its group's rate limit"
 	case diag.BlockedByPriority:
 		return fmt.Sprintf("messages with a higher priority, starting with %s", message)
 	case diag.BlockedByWorkers:

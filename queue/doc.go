@@ -56,8 +56,21 @@
 // Ignoring case, the last must not be enqueue, dequeue, peek, size, status,
 // messages, clear or ack.
 //
-// Keys, kinds, labels and header names are short text: at most 128 bytes of
-// UTF-8 without control characters.
+// Keys, groups, kinds, labels and header names are short text: at most 128 bytes
+// of UTF-8 without control characters.
+//
+// # Claim order
+//
+// A claim chooses each message that it takes by these rules, in this order:
+//
+//  1. Only the first message of a key is ready, even if the others belong to
+//     other groups.
+//  2. A paused queue or group is skipped, and so is one that is at a limit.
+//  3. The highest priority goes first.
+//  4. Groups take turns. A group moves to the back with each claim, and joins at
+//     the back when it gets its first live message. It keeps its place while it
+//     is skipped. Messages without a group share one turn.
+//  5. Within a turn, the message that was enqueued first goes first.
 //
 // # Expiry
 //
@@ -88,7 +101,7 @@
 //
 // # Large backlogs
 //
-// Two rules keep the work of one commit independent of the size of a queue.
+// Three rules keep the work of one commit independent of the size of a queue.
 //
 // If more than 256 scheduled messages are due at once in the queues that a call
 // uses, the store makes them ready in steps, earliest due time first. They may
@@ -98,6 +111,10 @@
 // store has caught up, reads may report a blocked message as ready, Peek may
 // differ from the next claim, and a claim may return fewer messages than are
 // due. Claim returns at least one; a [ClaimChange] may return none.
+//
+// If the pauses or rate limits of more than 64 groups end between two claims,
+// each claim lets 64 of them take turns again, earliest end first. A priority in
+// one of the others has no effect until then.
 //
 // Clear and DeleteQueue take effect in their first commit and then free the
 // records in further commits. No call sees a partly cleared queue. After an

@@ -22,6 +22,7 @@ type Entry struct {
 	NotBefore             time.Time // zero: none
 	NotAfter              time.Time // zero: none
 	Key                   string
+	Group                 string
 	Attempts              uint64
 	Uncounted             uint64
 	Expiries              uint64

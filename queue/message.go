@@ -14,11 +14,17 @@ type Message struct {
 	// Payload is one JSON value. It is delivered byte for byte.
 	Payload []byte
 
-	// Key groups messages that are delivered one at a time, in enqueue order. A
+	// Key names messages that are delivered one at a time, in enqueue order. A
 	// message starts to block later ones of its key when it is first due and
 	// has no older live generation. It keeps blocking them during retries. It
 	// is short text, as defined under "Names". Empty: no key.
 	Key string
+
+	// Group names the tenant or other party whose share of the queue the message
+	// uses. Groups take turns, and each can be paused and limited; see "Claim
+	// order" in the package documentation. It is short text, independent of Key.
+	// Empty: the message shares one turn with all others that have no group.
+	Group string
 
 	// NotBefore is the time at which the message becomes due, rounded up to a
 	// millisecond. Zero: at once.
@@ -57,9 +63,9 @@ type Message struct {
 	UniqueFor time.Duration // or [UniqueWhileLive]. Zero: 24 hours
 
 	// Priority is from 0 to 1000. Ready messages with a higher one are
-	// claimed first, also by a fair claim, and equal ones in enqueue order. It
-	// never changes the order within a key. See "Large backlogs" in the package
-	// documentation for when a scheduled message becomes ready.
+	// claimed first, whatever their group. It never changes the order within a
+	// key. See "Large backlogs" in the package documentation for when a
+	// scheduled message becomes ready.
 	Priority int
 
 	// Retention is how long the message and its [Outcome] are kept after it has
@@ -149,11 +155,6 @@ type ClaimOptions struct {
 	// Label identifies the worker in listings. At most 128 bytes. Empty: none.
 	Label string
 
-	// Fair serves keys in turn, in byte order, instead of taking the oldest
-	// message. Messages without a key share one turn. The queue remembers which
-	// key it served last.
-	Fair bool
-
 	// WithoutHolder lets the lease outlive this process. Otherwise it can be
 	// reaped as soon as the process dies. Load can always take over a lease
 	// that has neither a holder nor a deadline.
@@ -172,6 +173,7 @@ type Delivery struct {
 	Receipt  Receipt
 	Payload  []byte    // the bytes that were enqueued
 	Key      string    // empty: none
+	Group    string    // empty: none
 	Fence    uint64    // increases with every claim in the store
 	Deadline time.Time // when the lease ends; zero: no deadline
 

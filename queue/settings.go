@@ -34,6 +34,12 @@ type Settings struct {
 	// neither. Zero: no limit.
 	Rate int
 	Per  time.Duration
+
+	// These are like Concurrency, Rate and Per, for each group separately. They
+	// do not apply to messages without a group. Zero: no limit.
+	GroupConcurrency int
+	GroupRate        int
+	GroupPer         time.Duration
 }
 
 // A Setting selects a part of [Settings] for [Store.Configure].
@@ -45,4 +51,7 @@ const (
 	MaxPendingSetting  Setting = "max_pending"
 	ConcurrencySetting Setting = "concurrency"
 	RateSetting        Setting = "rate" // Rate and Per
+
+	GroupConcurrencySetting Setting = "group_concurrency"
+	GroupRateSetting        Setting = "group_rate" // GroupRate and GroupPer
 )

@@ -171,11 +171,17 @@ type Store interface {
 	// ListPeriodic returns the periodic messages of a queue, sorted by name.
 	ListPeriodic(ctx context.Context, queue string) ([]Periodic, error)
 
+	// ListGroups returns a page of a queue's groups, sorted by name. A group is
+	// listed while it has a live message, a pause or claims that count towards
+	// its rate. If time alone ends the last of these, the next Reap removes it.
+	ListGroups(ctx context.Context, queue string, o ListGroupsOptions) (GroupPage, error)
+
 	// Cursor returns the value of the queue's last [CursorChange], or "".
 	Cursor(ctx context.Context, queue string) (string, error)
 
 	// Peek returns the next n messages (1 to 10,000) that a claim would take,
-	// with their payloads. It ignores the limits in the queue's [Settings].
+	// with their payloads. It ignores the queue's own concurrency and rate, but
+	// not those of its groups.
 	Peek(ctx context.Context, queue string, n int) ([]Entry, error)
 
 	// List returns a page of pending and processing messages in enqueue order.
@@ -247,7 +253,8 @@ type Store interface {
 
 	// Configure replaces all the settings of a queue, or only the listed ones.
 	// Concurrent calls that list different settings do not undo each other.
-	// Status reports the settings. Errors: *FieldError.
+	// Status reports the settings. A change to the limits of groups applies at
+	// once, and then takes one more commit per 500 groups. Errors: *FieldError.
 	Configure(ctx context.Context, queue string, settings Settings, only ...Setting) error
 
 	// Reprocess returns a failed message to its old position, ahead of any newer

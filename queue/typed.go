@@ -35,6 +35,7 @@ func (q Queue[T]) Name() string { return q.name }
 type EnqueueOptions struct {
 	ID        string
 	Key       string
+	Group     string
 	NotBefore time.Time
 	Delay     time.Duration
 	NotAfter  time.Time
@@ -97,7 +98,7 @@ func (q Queue[T]) Message(value T, o EnqueueOptions) Message {
 		return Message{Err: fmt.Errorf("%w: %w", ErrInvalidPayload, err)}
 	}
 	return Message{
-		ID: o.ID, Payload: payload, Key: o.Key, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists,
+		ID: o.ID, Payload: payload, Key: o.Key, Group: o.Group, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists,
 		NotAfter: o.NotAfter, TTL: o.TTL,
 		Unique: o.Unique, UniqueFor: o.UniqueFor, Priority: o.Priority, Retention: o.Retention, Kind: o.Kind, Headers: o.Headers,
 	}

@@ -78,7 +78,7 @@ func TestGolden(t *testing.T) {
 }
 
 func TestEarlierLayoutsAreRefused(t *testing.T) {
-	for _, name := range []string{"old-plain", "old-spares", "old-index", "old-index-2"} {
+	for _, name := range []string{"old-plain", "old-spares", "old-index", "old-index-2", "old-index-3"} {
 		t.Run(name, func(t *testing.T) {
 			storetest.MustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), queue.ErrVersion, disk.StateFile)
 		})

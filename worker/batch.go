@@ -28,7 +28,7 @@ func (w *worker) batch(ready []*job, shares []share) *batch {
 	b.claims = len(b.changes)
 	for _, s := range shares {
 		b.changes = append(b.changes, queue.ClaimChange{Queue: s.source.name, Options: queue.ClaimOptions{
-			Max: s.n, Lease: s.source.o.Lease, Label: w.o.Label, Fair: s.source.o.Fair,
+			Max: s.n, Lease: s.source.o.Lease, Label: w.o.Label,
 		}})
 	}
 	return b

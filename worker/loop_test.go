@@ -181,20 +181,3 @@ func (l alwaysDueStore) WaitDue(ctx context.Context, _ ...string) error {
 	l.note("wait")
 	return ctx.Err()
 }
-
-func TestFairOverKeys(t *testing.T) {
-	for _, c := range []struct {
-		fair bool
-		want []string
-	}{{false, []string{"x1", "x2", "y1"}}, {true, []string{"x1", "y1", "x2"}}} {
-		withFixture(t, func(s *fixture) {
-			s.put("mail", "x1", "x")
-			s.put("mail", "x2", "x")
-			s.put("mail", "y1", "y")
-			w := s.start(Options{Fair: c.fair}, func(_ context.Context, m *queue.Received[string]) error { s.note(m.Value); return nil })
-			synctest.Wait()
-			w.wantStop()
-			want(t, "order", s.noted(), c.want)
-		})
-	}
-}

@@ -15,7 +15,7 @@ import (
 
 // Options configures [Run] or a [Pool]. The zero value is valid.
 //
-// In a pool, Lease, Timeout, Retry, Fair, Weight and Middleware may differ
+// In a pool, Lease, Timeout, Retry, Weight and Middleware may differ
 // between queues; see [Add]. The other fields apply to all queues together.
 type Options struct {
 	// Concurrency is how many handlers run at once, 1000 at most. Zero: 1.
@@ -58,9 +58,6 @@ type Options struct {
 
 	// Label identifies the worker in listings. At most 128 bytes. Empty: none.
 	Label string
-
-	// Fair rotates over keys; see queue.ClaimOptions. False: oldest first.
-	Fair bool
 
 	// Weight is a queue's share of a pool's free slots while other queues have
 	// messages due too. If no queue of the pool has a weight, a queue is served
@@ -126,7 +123,6 @@ func (o Options) forQueue(own Options) (Options, error) {
 	o.Lease = cmp.Or(own.Lease, o.Lease)
 	o.Timeout = cmp.Or(own.Timeout, o.Timeout)
 	o.Retry = cmp.Or(own.Retry, o.Retry)
-	o.Fair = cmp.Or(own.Fair, o.Fair)
 	o.Weight = cmp.Or(own.Weight, o.Weight)
 	o.Middleware = slices.Concat(o.Middleware, own.Middleware)
 	return o.checked()
@@ -134,7 +130,7 @@ func (o Options) forQueue(own Options) (Options, error) {
 
 // queueFields are the fields of Options that may differ between the queues of
 // a pool.
-var queueFields = []string{"Lease", "Timeout", "Retry", "Fair", "Weight", "Middleware"}
+var queueFields = []string{"Lease", "Timeout", "Retry", "Weight", "Middleware"}
 
 // checked validates the options and fills in the defaults.
 func (o Options) checked() (Options, error) {

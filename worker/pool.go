@@ -39,7 +39,7 @@ func NewPool(store queue.Store, o Options) *Pool { return &Pool{store: store, o:
 // Add adds a queue to a pool that is not running yet. Unless a queue has a
 // Weight, earlier queues have priority.
 //
-// o may set Lease, Timeout, Retry, Fair and Weight, which replace the pool's
+// o may set Lease, Timeout, Retry and Weight, which replace the pool's
 // values, and Middleware, which runs inside the pool's. [Pool.Run] reports
 // any other field, and other invalid arguments, as queue.ErrInvalid.
 func Add[T any](p *Pool, q queue.Queue[T], h Handler[T], o Options) {

@@ -50,6 +50,9 @@ func checkDrain(ctx context.Context, seed uint64, wrap func(queue.Store) queue.S
 	queues := func() map[string]queue.QueueStatus { return must(s.Status(ctx, queue.StatusOptions{})).Queues }
 	for name := range queues() {
 		must(0, s.Resume(ctx, name, queue.ResumeOptions{}))
+		for _, g := range must(s.ListGroups(ctx, name, queue.ListGroupsOptions{Limit: rules.MaxClaim})).Groups {
+			must(0, s.Resume(ctx, name, queue.ResumeOptions{Group: g.Name}))
+		}
 		for _, p := range must(s.ListPeriodic(ctx, name)) {
 			must(0, s.DeletePeriodic(ctx, name, p.Name))
 		}

@@ -102,7 +102,7 @@ func encode(b []byte, v reflect.Value) []byte {
 
 // recordTypes lists the dynamic types of core.Record.Value.
 var recordTypes = map[string]any{
-	"Slot": core.Slot{}, "Failed": core.Failed{}, "Queue": core.Queue{}, "Periodic": core.Periodic{}, "uint64": uint64(0),
+	"Slot": core.Slot{}, "Failed": core.Failed{}, "Queue": core.Queue{}, "Periodic": core.Periodic{}, "Group": core.Group{}, "uint64": uint64(0),
 	"OutcomeNote": core.OutcomeNote{}, "UniqueNote": core.UniqueNote{}, "ChildNote": core.ChildNote{}, "FlowNote": core.FlowNote{},
 	"HistoryNote": core.HistoryNote{},
 }

@@ -45,36 +45,42 @@
 //
 // holdfast:{NAME}:records is a hash. lua/record.lua defines its MessagePack values.
 //
-//	format                 the text "holdfast 2"
+//	format                 the text "holdfast 3"
 //	header                 store ID, creation time, revision, fence, sizes of the keys
 //	queue QUEUE            settings, counts and counters
 //	slot QUEUE ID          the pending and the claimed generation
 //	failed NAMESPACE NAME  a failed message
 //	note QUEUE NAME        an outcome, a unique key or a child of a flow
 //	periodic QUEUE NAME    a periodic message
+//	group QUEUE NAME       a group's counts, turn, pause and rate window
 //	deleted N              one of the last 1,000 deleted queues
 //
 // holdfast:{NAME}:index is a sorted set with all scores 0. ⇥ is a tab. A number
 // starts with a letter for its length, so that it sorts as text: a7, b42.
 //
-//	ready QUEUE SEQ⇥ID              ready, without a key
-//	head QUEUE SEQ⇥ID               ready, and first of its key
+//	ready QUEUE SEQ⇥ID              ready, without a group
+//	grouped QUEUE SEQ⇥ID            ready, in a group
+//	member QUEUE GROUP⇥RANK SEQ⇥ID  the same, by group and priority
 //	STATE QUEUE SEQ⇥ID              scheduled, blocked or processing
 //	due QUEUE TIME SEQ⇥ID           scheduled
 //	delay TIME QUEUE SEQ⇥ID         scheduled, by when the store computed the delay
 //	unhandled QUEUE SEQ⇥ID          released for lack of a handler
 //	lease QUEUE DEADLINE SEQ⇥ID     processing
 //	key QUEUE KEY⇥RANK SEQ⇥ID       every live message with a key
-//	turn QUEUE KEY⇥ID               the ready message of a key
+//	head QUEUE KEY⇥ID               the ready message of a key
 //	failed NAMESPACE NAME⇥ID        failed
 //	origin QUEUE NAMESPACE NAME⇥ID  failed
-//	priority QUEUE RANK SEQ⇥ID      ready, with priority 1000 - RANK
+//	priority QUEUE RANK SEQ⇥ID      ready, without a group, with priority 1000 - RANK
 //	waiting QUEUE SEQ⇥ID            blocked by its children
 //	note QUEUE NAME⇥                every note
 //	expiry TIME QUEUE⇥NAME          notes that expire
 //	periodic QUEUE NAME⇥            every periodic message
 //	tick TIME QUEUE⇥NAME            the same, by the next tick
 //	plan TIME QUEUE⇥NAME            the same, by when that tick was computed
+//	group QUEUE NAME⇥               every group
+//	turn QUEUE RANK TURN⇥NAME       groups with a ready message that may be claimed
+//	hold QUEUE TIME RANK TURN⇥NAME  those that are held until a time
+//	drained TIME QUEUE⇥NAME         groups that expire
 //	queue REVISION⇥QUEUE            every queue, by its last change
 //
 // holdfast:{NAME}:payloads is a hash of payloads. The field is the generation, or

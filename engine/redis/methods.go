@@ -161,13 +161,21 @@ func (s *Store) ListPeriodic(ctx context.Context, queueName string) ([]queue.Per
 	return s.operations.ListPeriodic(ctx, queueName)
 }
 
+// ListGroups returns a page of a queue's groups, sorted by name. A group is
+// listed while it has a live message, a pause or claims that count towards
+// its rate. If time alone ends the last of these, the next Reap removes it.
+func (s *Store) ListGroups(ctx context.Context, queueName string, o queue.ListGroupsOptions) (queue.GroupPage, error) {
+	return s.operations.ListGroups(ctx, queueName, o)
+}
+
 // Cursor returns the value of the queue's last [queue.CursorChange], or "".
 func (s *Store) Cursor(ctx context.Context, queueName string) (string, error) {
 	return s.operations.Cursor(ctx, queueName)
 }
 
 // Peek returns the next n messages (1 to 10,000) that a claim would take,
-// with their payloads. It ignores the limits in the queue's [queue.Settings].
+// with their payloads. It ignores the queue's own concurrency and rate, but
+// not those of its groups.
 func (s *Store) Peek(ctx context.Context, queueName string, n int) ([]queue.Entry, error) {
 	return s.operations.Peek(ctx, queueName, n)
 }
@@ -245,7 +253,8 @@ func (s *Store) RunNow(ctx context.Context, ref queue.Ref) error {
 
 // Configure replaces all the settings of a queue, or only the listed ones.
 // Concurrent calls that list different settings do not undo each other.
-// Status reports the settings. Errors: *FieldError.
+// Status reports the settings. A change to the limits of groups applies at
+// once, and then takes one more commit per 500 groups. Errors: *FieldError.
 func (s *Store) Configure(ctx context.Context, queueName string, settings queue.Settings, only ...queue.Setting) error {
 	return s.operations.Configure(ctx, queueName, settings, only...)
 }

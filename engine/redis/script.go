@@ -16,11 +16,17 @@ var luaFiles embed.FS
 // fileOrder lists the files. Each may use the local names of those before it. The
 // files in brackets are the body of the function defineRest (see lua/tx.lua).
 const fileOrder = `tx record index tables keys slot schedule lease enqueue claim settle checkpoint
-	[ meta note failed reap remove outcome unique cancel flow expire limit pause periodic clock status blocker facts list
+	[ meta note failed reap remove outcome unique cancel flow expire limit group turn pause periodic clock status blocker facts list
 	history retain finished check transfer ]
 	store_change store`
 
-var brackets = map[string]string{"[": "defineRest = function() defineRest = nil\n", "]": "end\n"}
+// A Lua function may use only 60 of the local names outside it. So defineRest has
+// its own for the standard functions.
+var brackets = map[string]string{
+	"[": "defineRest = function() defineRest = nil " +
+		"local type, pairs, ipairs, min, max, find, sub = _G.type, _G.pairs, _G.ipairs, math.min, math.max, string.find, string.sub\n",
+	"]": "end\n",
+}
 
 // everything stands for all entry points.
 const everything = "*"

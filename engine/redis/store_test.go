@@ -115,7 +115,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 		{"missing index entry", "slot q a", "r[2][15][1] = 5"},
 		{"missing index entry", "header", `redis.call('ZREM', I, 'failed  b\tb')`},
 		{"out of order", "slot q m0", `r[1][8] = 'k' redis.call('ZREM', I, 'ready q a2\tm0')
-			redis.call('ZADD', I, 0, 'head q a2\tm0', 0, 'turn q k\tm0', 0, 'key q k\t1 a2\tm0', 0, 'key q k\t0 a0\ta')`},
+			redis.call('ZADD', I, 0, 'ready q a2\tm0', 0, 'head q k\tm0', 0, 'key q k\t1 a2\tm0', 0, 'key q k\t0 a0\ta')`},
 		{"missing index entry", "note q last:b", "r.Expires = 2^50"},
 		{"outcome does not match", "note q last:b", "r.Generation = 'x'"},
 		{"unique key not held", "slot q a", "r[2][16] = {Unique = 'x'}"},
@@ -125,7 +125,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 		{"number of live children", "slot q a", "r[2][16] = {LiveChildren = 1}"},
 		{"no record matches", "header", `redis.call('ZADD', I, 0, 'expiry a1 q\tlast:b')`},
 		{"no record matches", "header", `redis.call('ZADD', I, 0, 'tick a1 q\tx')`},
-		{"no record matches", "header", `redis.call('ZADD', I, 0, 'turn q k\ta')`}, // in the second step
+		{"no record matches", "header", `redis.call('ZADD', I, 0, 'head q k\ta')`}, // in the second step
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			f := newFixture(t, server)

@@ -96,8 +96,8 @@ func TestCostIsFlat(t *testing.T) {
 				var steps int
 				s = openCounting(t, dsn(s.db.path), o, &steps) // nothing is cached
 				steps = 0
-				must(t, cycle(ctx, s, queue.Message{Key: "k", Unique: "u", Retention: time.Hour, Payload: []byte("1")}))
-				must(t, errOf(s.Claim(ctx, "q", queue.ClaimOptions{Fair: true})))
+				must(t, cycle(ctx, s, queue.Message{Key: "k", Group: "g", Unique: "u", Retention: time.Hour, Payload: []byte("1")}))
+				must(t, errOf(s.Claim(ctx, "q", queue.ClaimOptions{})))
 				must(t, errOf(s.Reap(ctx, queue.ReapOptions{})))
 				must(t, errOf(s.List(ctx, "q", queue.ListOptions{Limit: 1})))
 				must(t, errOf(s.ListFailed(ctx, queue.FailedFilter{Queue: "q"}, queue.ListOptions{Limit: 1})))

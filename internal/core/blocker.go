@@ -40,7 +40,16 @@ func (q *queueTx) claimBlocker(m *Message) queue.Blocker {
 	case allowed == 0:
 		return q.blockedBy(diag.BlockedByConcurrency, q.tx.oldest(q.inStates(queue.Processing), 0, 1))
 	}
-	if first := q.prioritized(1); first != nil {
+	g := q.group(m.meta().Group)
+	switch status := q.groupStatus(m.meta().Group, g); {
+	case status.Paused:
+		return queue.Blocker{Reason: diag.BlockedByGroupPause, Until: status.PausedUntil}
+	case !status.LimitedUntil.IsZero():
+		return queue.Blocker{Reason: diag.BlockedByGroupRate, Until: status.LimitedUntil}
+	case status.Limited:
+		return queue.Blocker{Reason: diag.BlockedByGroupConcurrency}
+	}
+	if first := q.candidates(1); first != nil {
 		if _, other := q.resolve(first[0]); other.meta().Priority > m.meta().Priority {
 			return q.blockedBy(diag.BlockedByPriority, first)
 		}

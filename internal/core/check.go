@@ -40,6 +40,9 @@ func (tx *Tx) Check() error {
 	counts := map[string]*Counts{}
 	fence := tx.Fence()
 	hash := func(key, id string) uint64 { return maphash.Comparable(seed, indexEntry{key, id}) }
+	groupHash := func(name string, g Group) uint64 { // it is additive in the counts
+		return uint64(g.Pending)*hash("pending", name) + uint64(g.Ready)*hash("ready", name) + uint64(g.Processing)*hash("processing", name)
+	}
 	countsOf := func(name string) *Counts {
 		if counts[name] == nil {
 			counts[name] = &Counts{}
@@ -59,6 +62,13 @@ func (tx *Tx) Check() error {
 		case Slot:
 			for _, key := range indexKeys(nil, name, r) {
 				balance[name] += hash(key, rest)
+			}
+			for m := range r.messages {
+				if group := m.meta().Group; group != "" {
+					var g Group
+					g.add(group, Slot{Pending: m}, 1)
+					balance[name] += groupHash(group, g)
+				}
 			}
 			if !r.statesAgree() {
 				return inconsistent("%s/%s has the wrong state", name, rest)
@@ -85,9 +95,16 @@ func (tx *Tx) Check() error {
 				balance[name] += hash(timeKey(planIndex, r.PlannedAt, name, rest), rest)
 			}
 			countsOf(name).Periodic++
+		case Group:
+			if key := groupIndexKey(name, rest, r); key != "" {
+				balance[name] += hash(key, rest)
+			}
+			balance[name] -= groupHash(rest, r)
+			countsOf(name).Held += r.held()
+			abortIf(tx.queue(name).checkGroup(rest, r))
 		case string:
 			switch table, _, _ := strings.Cut(key, " "); table {
-			case delayIndex, notAfterIndex, expiryIndex, planIndex, tickIndex:
+			case delayIndex, drainedIndex, notAfterIndex, expiryIndex, planIndex, tickIndex:
 				name = queueOf(indexEntry{key: key})
 			case recentIndex:
 				name = queueOfFinished(key)
@@ -118,7 +135,7 @@ func (tx *Tx) Check() error {
 	}
 	for name, difference := range balance {
 		if difference != 0 {
-			return inconsistent("the indexes of queue %s do not match its messages", name)
+			return inconsistent("the indexes or groups of queue %s do not match its messages", name)
 		}
 	}
 	for name, q := range tx.queues {
@@ -220,7 +237,7 @@ func (q *queueTx) checkMeta(m Ref) error {
 // checkHead checks the rule that updateHead maintains.
 func (q *queueTx) checkHead(key string) error {
 	head, leased := q.head(key)
-	ready, _ := get[string](q.tx, prefix(turnIndex, q.name)+key)
+	ready, _ := get[string](q.tx, prefix(headIndex, q.name)+key)
 	ok := ready == head.id
 	if !ok && ready == "" {
 		_, m := q.resolve(head)
@@ -228,6 +245,24 @@ func (q *queueTx) checkHead(key string) error {
 	}
 	if p := keyPrefix(q.name, key) + rankLeased; !ok || leased && q.tx.count(p, end(p)) > 1 {
 		return inconsistent("the messages of key %q in queue %s are not in order", key, q.name)
+	}
+	return nil
+}
+
+// checkGroup checks what putGroup derives from the group's messages.
+func (q *queueTx) checkGroup(name string, g Group) error {
+	var priority int64
+	if g.Ready > 0 {
+		_, m := q.resolve(q.firstMember(name))
+		priority = int64(m.meta().Priority)
+	}
+	switch {
+	case !q.Extended || g.Turn > q.Groups.LastTurn || g.Priority != priority:
+		return inconsistent("group %q of queue %s has the wrong turn or priority", name, q.name)
+	case g.HeldUntil == Indefinitely && q.heldUntil(g) != Indefinitely && q.Groups.Review == "":
+		return inconsistent("group %q of queue %s is held without a reason", name, q.name)
+	case (g.Expires != 0) != (g.live() == 0 && !g.Paused):
+		return inconsistent("group %q of queue %s has the wrong expiry", name, q.name)
 	}
 	return nil
 }

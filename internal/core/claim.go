@@ -33,15 +33,16 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 	// While the queue is behind, a message that came due after another must
 	// wait until that one is promoted. Otherwise it could overtake its own key.
 	var horizon *Message
-	more = q.catchUp(o.Max)
+	more = q.catchUpFor(o.Max)
 	if more {
 		horizon = q.nextDue()
 	}
+	refreshed := q.refreshGroups(o.Max)
 	var size int64
 	batch := o.Max // candidates to read at once
 	for candidates := []indexEntry(nil); len(out.Deliveries) < o.Max; {
 		if len(candidates) == 0 {
-			candidates = q.candidates(o.Fair, min(batch, o.Max-len(out.Deliveries)))
+			candidates = q.candidates(min(batch, o.Max-len(out.Deliveries)))
 			if len(candidates) == 0 {
 				break
 			}
@@ -56,12 +57,11 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 			q.endLate(id, s, m)
 			return out, true
 		}
-		prioritized := m.meta().Priority > 0
 		if more && m.dueAfter(horizon) {
-			if !o.Fair && !prioritized {
+			if q.Counts.Grouped == 0 && m.meta().Priority == 0 {
 				break
 			}
-			// Fairness and priority keep only the order within a key.
+			// Turns and priority keep only the order within a key.
 			promoted, ok := q.promoteBefore(m)
 			if !ok {
 				break
@@ -84,9 +84,6 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 			batch = 1
 			continue
 		}
-		if o.Fair && !prioritized {
-			q.Turn = m.Key
-		}
 		candidates = candidates[1:]
 		size += m.contentBytes()
 	}
@@ -94,41 +91,13 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 	case len(out.Deliveries)+len(out.Damaged) > 0:
 	case more:
 		q.catchUp(maxPromote) // those promoted so far were all blocked
+	case refreshed || q.foundHeld > 0:
+		more = true
 	default:
 		tx.rollback(mark) // an empty claim commits nothing
 		q.Queue = before
 	}
 	return out, more
-}
-
-// candidates returns up to limit ready messages in claim order. A fair claim
-// serves the keys in byte order, then one message without a key, and repeats.
-func (q *queueTx) candidates(fair bool, limit int) []indexEntry {
-	if list := q.prioritized(limit); list != nil {
-		return list
-	}
-	if !fair {
-		return q.tx.oldest(q.inStates(queue.Ready), 0, limit)
-	}
-	keys := prefix(turnIndex, q.name)
-	if list := q.tx.entries(after(keys+q.Turn), end(keys), limit); list != nil {
-		return list
-	}
-	nextRound := q.tx.entries(keys, end(keys), limit)
-	if nextRound != nil {
-		limit = 1
-	}
-	return append(q.tx.oldest([]string{prefix(readyIndex, q.name)}, 0, limit), nextRound...)
-}
-
-// prioritized returns the first ready messages that have a priority. They are in
-// the other indexes too, so a claim takes them all before it reads those.
-func (q *queueTx) prioritized(limit int) []indexEntry {
-	if !q.Extended || q.Counts.Ready == 0 {
-		return nil
-	}
-	p := prefix(priorityIndex, q.name)
-	return q.tx.entries(p, end(p), limit)
 }
 
 // load claims one message whatever its schedule and position. It takes over a
@@ -186,13 +155,13 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	m.Returned = ""
 	m.Lease = tx.newLease(o)
 	q.Counters.Claimed++
-	q.countClaim()
+	q.Window = q.Settings.queueLimit().counted(q.Window, tx.Now.Millis())
 	if q.pausedUntil() == 0 { // otherwise setting the clock back would revive it
 		q.Pause = TimedPause{}
 	}
-	q.putSlot(id, s, Slot{s.replace(s.front(), nil).Pending, &m})
+	q.putClaimed(id, s, &m)
 	out.Deliveries = append(out.Deliveries, queue.Delivery{
-		Receipt: tx.receipt(q.name, id, &m), Payload: payload, Key: m.Key,
+		Receipt: tx.receipt(q.name, id, &m), Payload: payload, Key: m.Key, Group: m.meta().Group,
 		Fence: m.Lease.Fence, Deadline: optionalTime(m.Lease.Deadline),
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), LastError: m.LastError,
 		Failures: failures, Expiries: m.Expiries,
@@ -200,6 +169,12 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 		Kind: m.meta().Kind, Headers: maps.Clone(m.meta().Headers), Children: m.meta().Children,
 	})
 	return true
+}
+
+// putClaimed replaces the front message of s with its leased copy m.
+func (q *queueTx) putClaimed(id string, s Slot, m *Message) {
+	q.putSlot(id, s, Slot{s.replace(s.front(), nil).Pending, m})
+	q.takeTurn(m.meta().Group)
 }
 
 // payloadOf is like payload, but its error names the message. A read

@@ -8,27 +8,25 @@ import (
 )
 
 func TestClaimFailsDamagedPayloads(t *testing.T) {
-	for _, fair := range []bool{false, true} {
-		for _, damaged := range []int{1, MaxDamaged + 1} {
-			f := newFixture(t)
-			f.putFailed(0) // takes the name
-			for i := range damaged {
-				f.put(i, "k", 0)
-				f.setPayload(i, &Payload{Object: "truncated", Size: 50})
-			}
-			f.put("a", "k", 0)
-			f.put("b", "", 0)
-			name, base := "0~"+f.front(0).Generation, f.tx.Base
-
-			// Damaged messages count towards neither limit.
-			got := must(f.Claim(ctx, "q", queue.ClaimOptions{Max: 2, MaxBytes: 2, Fair: fair}))
-			f.equal(len(got.Damaged), damaged)
-			f.equal(*got.Damaged[0], queue.DamagedError{Queue: "q", ID: "0", FailedName: name, Reason: "truncated"})
-			f.equal(got.Deliveries[0].Receipt.ID, "a")
-			f.equal(f.counts(), Counts{Processing: 2, Failed: int64(damaged + 1)})
-			f.equal(f.status().Counters.Damaged, uint64(damaged))
-			f.equal(int(f.tx.Base-base), 1+damaged/MaxDamaged)
+	for _, damaged := range []int{1, MaxDamaged + 1} {
+		f := newFixture(t)
+		f.putFailed(0) // takes the name
+		for i := range damaged {
+			f.put(i, "k", 0)
+			f.setPayload(i, &Payload{Object: "truncated", Size: 50})
 		}
+		f.put("a", "k", 0)
+		f.put("b", "", 0)
+		name, base := "0~"+f.front(0).Generation, f.tx.Base
+
+		// Damaged messages count towards neither limit.
+		got := must(f.Claim(ctx, "q", queue.ClaimOptions{Max: 2, MaxBytes: 2}))
+		f.equal(len(got.Damaged), damaged)
+		f.equal(*got.Damaged[0], queue.DamagedError{Queue: "q", ID: "0", FailedName: name, Reason: "truncated"})
+		f.equal(got.Deliveries[0].Receipt.ID, "a")
+		f.equal(f.counts(), Counts{Processing: 2, Failed: int64(damaged + 1)})
+		f.equal(f.status().Counters.Damaged, uint64(damaged))
+		f.equal(int(f.tx.Base-base), 1+damaged/MaxDamaged)
 	}
 }
 

@@ -4,40 +4,9 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"example.com/holdfast/queue"
 )
-
-func TestFairClaimDoesNotPromoteTheBacklog(t *testing.T) {
-	f := newFixture(t)
-	for i := range 4 * maxPromote {
-		f.put(i, "z", time.Second)
-	}
-	f.put("not-due", "b", time.Hour)
-	f.put("due", "b", time.Second)
-	f.advance(time.Minute)
-	f.put("new-a", "a", 0)
-	f.put("new-b", "b", 0)
-	f.put("no-key", "", 0)
-	for _, want := range []string{"new-a", "due", "0", "no-key"} {
-		base := f.tx.Base
-		f.equal(must(f.Claim(ctx, "q", queue.ClaimOptions{Fair: true})).Deliveries[0].Receipt.ID, want)
-		f.equal(f.tx.Base, base+1)
-	}
-}
-
-func TestFairClaimKeepsKeyOrderBehindManyScheduled(t *testing.T) {
-	f := newFixture(t)
-	for i := range 2 * maxPromote {
-		f.put(i, "z", time.Second)
-		f.put(fmt.Sprint("not-due", i), "a", time.Hour)
-	}
-	f.put("due", "a", time.Second)
-	f.advance(time.Minute)
-	f.put("new", "a", 0)
-	f.equal(must(f.Claim(ctx, "q", queue.ClaimOptions{Fair: true})).Deliveries[0].Receipt.ID, "due")
-}
 
 func TestClaimOfDamagedMessagesIsLinear(t *testing.T) {
 	const n = 500

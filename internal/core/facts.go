@@ -34,6 +34,7 @@ type QueueFacts struct {
 
 	WaitingSince int64 // the ready messages have seen no claim since then
 	RateLimited  bool
+	GroupsHeld   bool   // every ready message waits for its group
 	OverdueSince int64  // the earliest end of an expired lease
 	LeaseAhead   string // ID of a message that was leased while the clock was ahead
 	LeasedAt     int64  // when that lease was last renewed
@@ -69,10 +70,14 @@ func (tx *Tx) storeFacts() StoreFacts {
 
 func (q *queueTx) facts() QueueFacts {
 	out := QueueFacts{Name: q.name, WaitingSince: q.WaitingSince, Bytes: q.Counts.Bytes, FailedBytes: q.Counts.FailedBytes}
-	if q.Counts.Ready == 0 {
-		// No commit records that a scheduled message has come due.
-		if m := q.nextDue(); m != nil && (q.WaitingSince < m.NotBefore || q.WaitingSince > q.tx.Now.Millis()) {
-			out.WaitingSince = m.NotBefore
+	if q.Counts.claimable() == 0 {
+		// No commit records that a message has come due or a hold has ended.
+		due := q.nextHoldEnd()
+		if m := q.nextDue(); m != nil {
+			due = earliest(due, m.NotBefore)
+		}
+		if due != 0 && (q.WaitingSince < due || q.WaitingSince > q.tx.Now.Millis()) {
+			out.WaitingSince = due
 		}
 	}
 	if ended := q.Pause.Until; ended <= q.tx.Now.Millis() {
@@ -80,6 +85,8 @@ func (q *queueTx) facts() QueueFacts {
 	}
 	q.tx.promoted = 0
 	out.Status = q.status()
+	q.refreshGroups(0)
+	out.GroupsHeld = q.Counts.Held > 0 && out.Status.Ready == uint64(q.Counts.Held)
 	_, refill := q.allowance()
 	out.RateLimited = refill != 0
 	if out.Status.Processing > 0 {

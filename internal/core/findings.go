@@ -126,6 +126,8 @@ func (j judge) waiting(q QueueFacts) {
 			f.Detail += " until " + timeText(s.PausedUntil.UnixMilli())
 		}
 		f.Remedy = "resume it: holdfast resume " + q.Name
+	case q.GroupsHeld:
+		return // their pauses and limits are working, and delay no other group
 	case limit > 0 && s.Processing >= limit:
 		f.Code = diag.FindingLimited
 		f.Detail = fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)

@@ -19,6 +19,7 @@ const (
 	failedTable   = "failed"   // NAMESPACE NAME → Failed
 	noteTable     = "note"     // QUEUE NAME → Note
 	periodicTable = "periodic" // QUEUE NAME → Periodic
+	groupTable    = "group"    // QUEUE NAME → Group
 	importTable   = "import"   // TOKEN → queue name
 	fenceKey      = "fence"    // → number of claims so far
 	createdKey    = "created"  // → time at which the store was created
@@ -28,19 +29,20 @@ const (
 // Indexes. The value is the message's ID. Every live message is in exactly one
 // of the first five.
 const (
-	readyIndex      = "ready"      // QUEUE SEQ: ready, without a key
-	headIndex       = "head"       // QUEUE SEQ: ready, and first of its key
+	readyIndex      = "ready"      // QUEUE SEQ: ready, without a group
+	groupedIndex    = "grouped"    // QUEUE SEQ: ready, in a group
 	scheduledIndex  = "scheduled"  // QUEUE SEQ
 	blockedIndex    = "blocked"    // QUEUE SEQ
 	processingIndex = "processing" // QUEUE SEQ
 
 	dueIndex    = "due"    // QUEUE TIME SEQ: scheduled
 	keyIndex    = "key"    // QUEUE KEY⇥RANK SEQ: every live message with a key
-	turnIndex   = "turn"   // QUEUE KEY: the ready message of a key
+	headIndex   = "head"   // QUEUE KEY: the ready message of a key
 	leaseIndex  = "lease"  // QUEUE HOLDER⇥BOOT⇥DEADLINE SEQ: processing
 	originIndex = "origin" // QUEUE NAMESPACE NAME: failed
 
-	priorityIndex  = "priority"  // QUEUE RANK SEQ: ready, with a priority of MaxPriority-RANK > 0
+	priorityIndex  = "priority"  // QUEUE RANK SEQ: ready, without a group, with a priority of MaxPriority-RANK > 0
+	memberIndex    = "member"    // QUEUE GROUP⇥RANK SEQ: ready, in a group
 	unhandledIndex = "unhandled" // QUEUE SEQ: released as unhandled
 	delayIndex     = "delay"     // TIME QUEUE SEQ: scheduled, by DelayedAt
 	notAfterIndex  = "notafter"  // TIME QUEUE SEQ: pending, by NotAfter
@@ -51,6 +53,10 @@ const (
 	recentIndex = "recent" // STATE RANK(TIME) RANK(SEQ) QUEUE: the same across queues
 	tickIndex   = "tick"   // TIME QUEUE NAME: periodic messages, by Next
 	planIndex   = "plan"   // TIME QUEUE NAME: periodic messages, by PlannedAt
+
+	turnIndex    = "turn"    // QUEUE RANK TURN NAME: groups with a ready message that may be claimed
+	holdIndex    = "hold"    // QUEUE TIME RANK TURN NAME: those that are held until a time
+	drainedIndex = "drained" // TIME QUEUE NAME: groups that expire
 )
 
 // Ranks in keyIndex. The first entry of a key decides who may be claimed.
@@ -62,7 +68,7 @@ const (
 
 // stateIndexes lists the indexes that hold the messages of each live state.
 var stateIndexes = map[queue.State][]string{
-	queue.Ready:      {readyIndex, headIndex},
+	queue.Ready:      {readyIndex, groupedIndex},
 	queue.Scheduled:  {scheduledIndex},
 	queue.Blocked:    {blockedIndex},
 	queue.Processing: {processingIndex},
@@ -72,6 +78,11 @@ var stateIndexes = map[queue.State][]string{
 func prefix(table, name string) string { return table + " " + name + " " }
 
 func keyPrefix(name, key string) string { return keyIndex + " " + name + " " + key + "\t" }
+
+func memberPrefix(name, group string) string { return prefix(memberIndex, name) + group + "\t" }
+
+// priorityRank encodes a priority so that the highest sorts first.
+func priorityRank(priority int64) string { return number(rules.MaxPriority - priority) }
 
 // end returns the first key after all those that start with prefix, which must
 // end with a separator.
@@ -114,15 +125,19 @@ func indexKeys(keys []string, name string, s Slot) []string {
 		case m.State == queue.Scheduled:
 			keys = append(keys, prefix(dueIndex, name)+number(m.NotBefore)+" "+seq)
 		case m.State == queue.Ready && m.Key != "":
-			keys = append(keys, prefix(turnIndex, name)+m.Key)
-			byState = headIndex
+			keys = append(keys, prefix(headIndex, name)+m.Key)
 		}
 		neverDue := m.State == queue.Scheduled && (m == s.Pending || m.Attempts == 0)
 		if neverDue || m == s.Pending && s.Claimed != nil || m.waiting() {
 			rank = rankAbsent
 		}
-		if p := m.meta().Priority; p > 0 && m.State == queue.Ready {
-			keys = append(keys, prefix(priorityIndex, name)+number(int64(rules.MaxPriority-p))+" "+seq)
+		switch x := m.meta(); {
+		case m.State != queue.Ready:
+		case x.Group != "":
+			keys = append(keys, memberPrefix(name, x.Group)+priorityRank(int64(x.Priority))+" "+seq)
+			byState = groupedIndex
+		case x.Priority > 0:
+			keys = append(keys, prefix(priorityIndex, name)+priorityRank(int64(x.Priority))+" "+seq)
 		}
 		if m.State == queue.Scheduled && m.DelayedAt != 0 {
 			keys = append(keys, timeKey(delayIndex, m.DelayedAt, name, seq))

@@ -2,6 +2,7 @@ package core
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -14,13 +15,23 @@ type Settings struct {
 	Concurrency int64 `json:"concurrency,omitzero"`
 	Rate        int64 `json:"rate,omitzero"`
 	Per         int64 `json:"per,omitzero"`
+
+	GroupConcurrency int64 `json:"group_concurrency,omitzero"`
+	GroupRate        int64 `json:"group_rate,omitzero"`
+	GroupPer         int64 `json:"group_per,omitzero"`
 }
 
 func (s Settings) public() queue.Settings {
-	return queue.Settings{Retention: duration(s.Retention), MaxPending: int(s.MaxPending), Concurrency: int(s.Concurrency), Rate: int(s.Rate), Per: duration(s.Per)}
+	return queue.Settings{
+		Retention: duration(s.Retention), MaxPending: int(s.MaxPending),
+		Concurrency: int(s.Concurrency), Rate: int(s.Rate), Per: duration(s.Per),
+		GroupConcurrency: int(s.GroupConcurrency), GroupRate: int(s.GroupRate), GroupPer: duration(s.GroupPer),
+	}
 }
 
-func (q *Queue) setSettings(s Settings, only []queue.Setting) {
+// setSettings reports whether it is done. If not, a review must continue.
+func (q *queueTx) setSettings(s Settings, only []queue.Setting) (done bool) {
+	before := q.Settings.groupLimit()
 	for _, setting := range only {
 		switch setting {
 		case queue.RetentionSetting:
@@ -32,12 +43,21 @@ func (q *Queue) setSettings(s Settings, only []queue.Setting) {
 		case queue.RateSetting:
 			q.Settings.Rate = s.Rate
 			q.Settings.Per = s.Per
+		case queue.GroupConcurrencySetting:
+			q.Settings.GroupConcurrency = s.GroupConcurrency
+		case queue.GroupRateSetting:
+			q.Settings.GroupRate = s.GroupRate
+			q.Settings.GroupPer = s.GroupPer
 		}
 	}
 	q.Extended = q.Extended || q.Settings != Settings{}
 	if q.Settings.Rate == 0 {
 		q.Window = nil
 	}
+	if q.Settings.groupLimit() != before {
+		q.startReview()
+	}
+	return q.reviewGroups(removeStep)
 }
 
 func millis(d time.Duration) int64        { return (d + time.Millisecond - 1).Milliseconds() }
@@ -53,60 +73,67 @@ type Claims struct {
 
 const windowSlices = 16
 
-// window returns a copy of the entries that still count. It drops those far in
+// A limit is the concurrency and rate of a queue, or of each of its groups.
+type limit struct{ concurrency, rate, per int64 }
+
+func (s Settings) queueLimit() limit { return limit{s.Concurrency, s.Rate, s.Per} }
+func (s Settings) groupLimit() limit { return limit{s.GroupConcurrency, s.GroupRate, s.GroupPer} }
+
+// current returns a copy of the entries that still count. It drops those far in
 // the future, so that setting the clock back does not stop the queue.
-func (q *queueTx) window() (window []Claims) {
-	if q.Window == nil {
+func (l limit) current(stored *[]Claims, now int64) (window []Claims) {
+	if stored == nil {
 		return nil
 	}
-	now := q.tx.Now.Millis()
-	per := q.Settings.Per
-	for _, c := range *q.Window {
-		if now-per < c.At && c.At <= now+min(per, maxStepBack) {
+	for _, c := range *stored {
+		if now-l.per < c.At && c.At <= now+min(l.per, maxStepBack) {
 			window = append(window, c)
 		}
 	}
 	return window
 }
 
-// countClaim adds one claim to the window.
-func (q *queueTx) countClaim() {
-	if q.Settings.Rate == 0 {
-		return
+// counted returns a window with one more claim, or nil if there is no rate.
+func (l limit) counted(stored *[]Claims, now int64) *[]Claims {
+	if l.rate == 0 {
+		return nil
 	}
-	window := q.window()
-	now := q.tx.Now.Millis()
-	slice := q.Settings.Per/windowSlices + 1
+	window := l.current(stored, now)
+	slice := l.per/windowSlices + 1
 	if last := len(window) - 1; last >= 0 && window[last].At/slice >= now/slice {
 		window[last] = Claims{max(now, window[last].At), window[last].Count + 1}
 	} else {
 		window = append(window, Claims{now, 1})
 	}
-	q.Window = &window
+	return &window
 }
 
-// freeSlots returns how many more messages the concurrency limit allows.
-func (q *queueTx) freeSlots() int64 {
-	if q.Settings.Concurrency == 0 {
+// freeSlots returns how many more messages the concurrency allows.
+func (l limit) freeSlots(processing int64) int64 {
+	if l.concurrency == 0 {
 		return math.MaxInt32
 	}
-	return max(0, q.Settings.Concurrency-q.Counts.Processing)
+	return max(0, l.concurrency-processing)
 }
 
 // allowance returns how many messages a claim may take now. If only the rate
-// limit makes that none, next is when it may change.
-func (q *queueTx) allowance() (n int, next int64) {
-	free := q.freeSlots()
-	left := q.Settings.Rate
-	if free == 0 || left == 0 {
+// makes that none, next is when it allows one again.
+func (l limit) allowance(processing int64, stored *[]Claims, now int64) (n int, next int64) {
+	free := l.freeSlots(processing)
+	if free == 0 || l.rate == 0 {
 		return int(free), 0
 	}
-	window := q.window()
-	for _, c := range window {
+	left := l.rate
+	for _, c := range slices.Backward(l.current(stored, now)) {
 		left -= c.Count
-	}
-	if left <= 0 {
-		return 0, window[0].At + q.Settings.Per
+		if left <= 0 {
+			return 0, c.At + l.per
+		}
 	}
 	return int(min(free, left)), 0
+}
+
+// allowance is the allowance of the queue's own limit.
+func (q *queueTx) allowance() (n int, next int64) {
+	return q.Settings.queueLimit().allowance(q.Counts.Processing, q.Window, q.tx.Now.Millis())
 }

@@ -28,6 +28,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 	}
 	x := m.meta()
 	e.NotAfter = optionalTime(x.NotAfter)
+	e.Group = x.Group
 	e.Kind = x.Kind
 	e.Headers = maps.Clone(x.Headers)
 	e.Priority = x.Priority
@@ -69,24 +70,39 @@ func (tx *Tx) withPayload(e queue.Entry, m *Message) queue.Entry {
 	return e
 }
 
+// peek follows a claim of n messages. It must run in a View, which rolls back
+// the leases that it takes.
 func (tx *Tx) peek(name string, n int) (out []queue.Entry) {
 	q := tx.queue(name)
 	if q.paused() || q.hides(queue.Ready) {
 		return nil
 	}
-	q.catchUp(n)
-	first := q.prioritized(n)
-	for i, e := range append(first, tx.oldest(q.inStates(queue.Ready), 0, n)...) {
-		if _, m := q.resolve(e); len(out) < n && (i < len(first) || m.meta().Priority == 0) {
+	q.catchUpFor(n)
+	q.refreshGroups(n)
+	for {
+		list := q.candidates(n - len(out))
+		last := len(out)+len(list) == n || int64(len(list)) == q.Counts.claimable()
+		for _, e := range list {
+			s, m := q.resolve(e)
 			out = append(out, tx.withPayload(tx.entry(name, e.id, m), m))
+			if !last {
+				leased := *m
+				leased.Attempts++
+				leased.Returned = ""
+				leased.Lease = &Lease{}
+				q.putClaimed(e.id, s, &leased)
+			}
+		}
+		if last || len(list) == 0 {
+			return out
 		}
 	}
-	return out
 }
 
 func (tx *Tx) show(name, id string) (out []queue.Entry, err error) {
 	q := tx.queue(name)
 	q.catchUp(0)
+	q.refreshGroups(0)
 	s := q.visibleSlot(id)
 	for m := range s.messages {
 		e := tx.withPayload(tx.entry(name, id, m), m)

@@ -12,6 +12,7 @@ import (
 // Meta holds the fields that most messages do not have. Durations are
 // milliseconds.
 type Meta struct {
+	Group     string            `json:"group,omitzero"`
 	Kind      string            `json:"kind,omitzero"`
 	Headers   map[string]string `json:"headers,omitzero"`
 	Priority  int               `json:"priority,omitzero"`
@@ -62,12 +63,13 @@ func (m *Message) edited(edit func(*Meta)) *Message {
 // newMeta adds the options of a prepared message to x, which holds its place in
 // a flow. It returns nil if there is nothing to store.
 func newMeta(in queue.Message, x Meta) *Meta {
-	plain := in.Kind == "" && len(in.Headers) == 0 && in.Priority == 0 && in.Retention == 0 && in.Unique == ""
+	plain := in.Group == "" && in.Kind == "" && len(in.Headers) == 0 && in.Priority == 0 && in.Retention == 0 && in.Unique == ""
 	inFlow := x.Children != 0 || x.Parent.ID != ""
 	expires := in.TTL != 0 || !in.NotAfter.IsZero() // the caller stores that
 	if plain && !inFlow && !expires {
 		return nil
 	}
+	x.Group = in.Group
 	x.Kind = in.Kind
 	x.Priority = in.Priority
 	x.Retention = millis(in.Retention)
@@ -86,7 +88,7 @@ func (x *Meta) valid() bool {
 	switch {
 	case x == nil:
 		return true
-	case x.Priority < 0 || x.Priority > rules.MaxPriority:
+	case x.Priority < 0 || x.Priority > rules.MaxPriority || rules.CheckText("group", x.Group) != nil:
 		return false
 	case x.Retention < 0 || x.UniqueFor < 0 || x.NotAfter < 0 || x.TTL < 0:
 		return false

@@ -234,8 +234,8 @@ func (q *queueTx) names(table, start string, limit int) (names []string) {
 	return names
 }
 
-// sweep ends some late messages, deletes some expired notes and does the work that
-// they mark. It reports whether none is left.
+// sweep ends some late messages, deletes some expired notes and groups, and does
+// the work that the notes mark. It reports whether none is left.
 func (tx *Tx) sweep() (done bool) {
 	if tx.expireSome() {
 		return false
@@ -243,7 +243,7 @@ func (tx *Tx) sweep() (done bool) {
 	for range removeStep {
 		due := tx.dueEntries(expiryIndex, 1)
 		if due == nil {
-			return true
+			return tx.sweepGroups()
 		}
 		q := tx.queue(queueOf(due[0]))
 		name := due[0].id

@@ -42,6 +42,8 @@ func (q *queueTx) paused() bool { return q.Paused || q.pausedUntil() != 0 }
 func (tx *Tx) pause(name string, o queue.PauseOptions) {
 	q := tx.writable(name)
 	switch {
+	case o.Group != "":
+		q.pauseGroup(o.Group, o.For)
 	case o.For == 0:
 		q.Paused = true
 		q.Pause = TimedPause{}
@@ -51,8 +53,27 @@ func (tx *Tx) pause(name string, o queue.PauseOptions) {
 	}
 }
 
-func (tx *Tx) resume(name string, _ queue.ResumeOptions) {
+func (q *queueTx) pauseGroup(name string, length time.Duration) {
+	g := q.group(name)
+	switch {
+	case length == 0:
+		g.Paused = true
+		g.Pause = TimedPause{}
+	case !g.Paused:
+		g.Pause = g.Pause.extended(q.tx.Now, length)
+	}
+	q.putGroup(name, g)
+}
+
+func (tx *Tx) resume(name string, o queue.ResumeOptions) {
 	q := tx.writable(name)
+	if o.Group != "" {
+		g := q.group(o.Group)
+		g.Paused = false
+		g.Pause = TimedPause{}
+		q.putGroup(o.Group, g)
+		return
+	}
 	q.Paused = false
 	q.Pause = TimedPause{}
 }

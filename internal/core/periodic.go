@@ -48,7 +48,7 @@ type NamedPeriodic struct {
 func (p Periodic) message() queue.Message {
 	x := cmp.Or(p.Meta, &noMeta)
 	return queue.Message{
-		ID: p.ID, Key: p.Key, Payload: []byte(p.Payload),
+		ID: p.ID, Key: p.Key, Group: x.Group, Payload: []byte(p.Payload),
 		Kind: x.Kind, Headers: maps.Clone(x.Headers), Priority: x.Priority, Retention: duration(x.Retention), TTL: duration(x.TTL),
 	}
 }
@@ -193,7 +193,8 @@ const maxTicks = 256
 
 func (tx *Tx) maintenance() Maintenance {
 	out := Maintenance{Now: tx.Now.Millis(), Next: tx.nextTick(), NextExpiry: tx.nextExpiry()}
-	out.Sweep = tx.dueEntries(expiryIndex, 1) != nil || out.NextExpiry != 0 && out.NextExpiry <= out.Now
+	out.Sweep = tx.dueEntries(expiryIndex, 1) != nil || tx.dueEntries(drainedIndex, 1) != nil ||
+		out.NextExpiry != 0 && out.NextExpiry <= out.Now
 	for _, e := range tx.dueEntries(tickIndex, maxTicks) {
 		out.Periodic = append(out.Periodic, tx.resolvePeriodic(e))
 	}

@@ -22,7 +22,7 @@ type Queue struct {
 	Paused    bool           `json:"paused,omitzero"` // until it is resumed
 	Pause     TimedPause     `json:"pause,omitzero"`
 	Cursor    string         `json:"cursor,omitzero"`
-	Turn      string         `json:"turn,omitzero"`      // key that a fair claim served last
+	Groups    Groups         `json:"groups,omitzero"`
 	Namespace string         `json:"namespace,omitzero"` // for messages that fail from now on
 	Import    OpenImport     `json:"import,omitzero"`
 	Removal   Removal        `json:"removal,omitzero"`
@@ -30,7 +30,7 @@ type Queue struct {
 	Window    *[]Claims      `json:"window,omitzero"` // recent claims, if there is a rate limit
 
 	// WaitingSince is the time of the last claim, of the last resume, or at which
-	// the queue last went from no ready message to some, whichever was last.
+	// the queue last went from no claimable message to some, whichever was last.
 	WaitingSince int64 `json:"waiting_since,omitzero"`
 
 	// Extended is set once the queue has had settings, a timed pause, a note, a
@@ -50,6 +50,8 @@ type Counts struct {
 	Waiting  int64 `json:"waiting,omitzero"`  // blocked parents with live children
 	Expiring int64 `json:"expiring,omitzero"` // pending with a NotAfter
 	Periodic int64 `json:"periodic,omitzero"` // records in periodicTable
+	Grouped  int64 `json:"grouped,omitzero"`  // live messages that have a group
+	Held     int64 `json:"held,omitzero"`     // ready messages of groups that have a HeldUntil
 
 	Bytes       int64 `json:"bytes,omitzero"` // of the payloads of live messages
 	FailedBytes int64 `json:"failed_bytes,omitzero"`
@@ -81,6 +83,9 @@ func (c *Counts) add(m *Message, n int64) {
 	if m.expiring() {
 		c.Expiring += n
 	}
+	if m.State != queue.Failed && m.meta().Group != "" {
+		c.Grouped += n
+	}
 	if m.State == queue.Failed {
 		c.FailedBytes += n * m.Payload.Size
 	} else {
@@ -89,6 +94,12 @@ func (c *Counts) add(m *Message, n int64) {
 }
 
 func (c Counts) pending() int64 { return c.Ready + c.Scheduled + c.Blocked }
+
+// ungrouped returns the number of live messages without a group.
+func (c Counts) ungrouped() int64 { return c.pending() + c.Processing - c.Grouped }
+
+// claimable returns the number of ready messages that no group holds back.
+func (c Counts) claimable() int64 { return c.Ready - c.Held }
 
 // Slot holds the live generations of one ID. A generation moves to Claimed when
 // it is first claimed and stays there until it ends. A newer one waits behind
@@ -192,11 +203,14 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 		return decodeNote(name, unmarshal)
 	case periodicTable:
 		return decode(unmarshal, Periodic.valid)
+	case groupTable:
+		return decode(unmarshal, Group.valid)
 	case fenceKey:
 		return decode(unmarshal, func(n uint64) bool { return n <= MaxNumber })
 	case createdKey:
 		return decode(unmarshal, func(at int64) bool { return at > 0 })
 	case copyKey, importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex,
+		groupedIndex, memberIndex, holdIndex, drainedIndex,
 		priorityIndex, unhandledIndex, delayIndex, notAfterIndex, expiryIndex, endedIndex, recentIndex, tickIndex, planIndex:
 		return decode(unmarshal, func(name string) bool { return name != "" })
 	}
@@ -225,7 +239,7 @@ func (q Queue) valid() bool {
 	if q.Pause.At < 0 || q.Pause.At > q.Pause.Until {
 		return false
 	}
-	return q.Next <= MaxNumber && validate.Settings(q.Settings.public()) == nil
+	return max(q.Next, q.Groups.LastTurn) <= MaxNumber && validate.Settings(q.Settings.public()) == nil
 }
 
 func (p Periodic) valid() bool {

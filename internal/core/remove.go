@@ -102,6 +102,10 @@ func (q *queueTx) continueRemoval() (done bool) {
 			}
 			q.dropChild(markers[0], storedNote[FlowNote](q, markers[0]))
 		}
+		for _, name := range q.namesFrom(groupTable, "", budget) {
+			q.writeGroup(name, Group{})
+			budget--
+		}
 		for _, name := range q.names(periodicTable, "", budget) {
 			q.putPeriodic(name, Periodic{})
 			budget--

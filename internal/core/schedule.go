@@ -40,6 +40,15 @@ func (q *queueTx) catchUp(need int) (behind bool) {
 	return due > need
 }
 
+// catchUpFor is catchUp for a claim of n messages. With groups it promotes as
+// many as it may, because a group whose messages are left misses its turns.
+func (q *queueTx) catchUpFor(n int) (behind bool) {
+	if q.Counts.Grouped > 0 {
+		n = max(n, maxPromote-q.tx.promoted)
+	}
+	return q.catchUp(n)
+}
+
 // promoteBefore promotes the oldest due message of m's key that was enqueued
 // before m, if there is one. ok is false if it gave up after maxPromote messages
 // that are not due.

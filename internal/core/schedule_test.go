@@ -13,7 +13,7 @@ import (
 
 func TestKeyOrderWhileBehind(t *testing.T) {
 	const n, keys = 3 * maxPromote, 2 * maxPromote
-	for _, o := range []queue.ClaimOptions{{Max: 1}, {Max: 50}, {Max: 3, Fair: true}} {
+	for _, o := range []queue.ClaimOptions{{Max: 1}, {Max: 50}} {
 		t.Run(fmt.Sprint(o.Max), func(t *testing.T) {
 			f := newFixture(t)
 			f.put(n, "", 0)

@@ -139,8 +139,10 @@ func (tx *Tx) extend(r queue.Receipt, length time.Duration, progress []byte) (ou
 	case s.Claimed.leased():
 	case q.keyLeased(s.Claimed.Key):
 		return out, stale(r, r.Attempt, "reaped, and another message with the same key is processing")
-	case q.freeSlots() == 0:
+	case q.Settings.queueLimit().freeSlots(q.Counts.Processing) == 0:
 		return out, stale(r, r.Attempt, "reaped, and the queue is at its concurrency limit")
+	case q.Settings.groupLimit().freeSlots(q.group(s.Claimed.meta().Group).Processing) == 0:
+		return out, stale(r, r.Attempt, "reaped, and its group is at its concurrency limit")
 	}
 	lease := *s.Claimed.Lease
 	if !s.Claimed.leased() && tx.Alive != nil {

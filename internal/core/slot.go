@@ -15,6 +15,8 @@ type queueTx struct {
 	name    string
 	stored  any // the Queue as it was read; nil if there was none
 	deleted bool
+
+	foundHeld int // groups that the present claim has taken out of turnIndex
 }
 
 // queue returns the named queue. An unknown queue is empty, and is created only
@@ -71,7 +73,7 @@ func (q *queueTx) save() {
 	before, _ := q.stored.(Queue)
 	claimed := q.Counters.Claimed != before.Counters.Claimed
 	resumed := before.Paused && !q.Paused || before.Pause.Until != 0 && q.Pause.Until == 0 && !q.Paused
-	if claimed || resumed || before.Counts.Ready == 0 && q.Counts.Ready > 0 {
+	if claimed || resumed || before.Counts.claimable() == 0 && q.Counts.claimable() > 0 {
 		q.WaitingSince = q.tx.Now.Millis()
 	}
 	switch {
@@ -93,7 +95,7 @@ func (q *queueTx) resolve(e indexEntry) (Slot, *Message) {
 	if !slices.Contains(indexKeys(make([]string, 0, 8), q.name, s), e.key) {
 		abortIf(inconsistent("index entry %q does not match message %s", e.key, e.id))
 	}
-	if s.Pending != nil && !strings.HasPrefix(e.key, turnIndex) && number(s.Pending.Seq) == e.seq() {
+	if s.Pending != nil && !strings.HasPrefix(e.key, headIndex) && number(s.Pending.Seq) == e.seq() {
 		return s, s.Pending
 	}
 	return s, s.front()
@@ -106,7 +108,9 @@ func (q *queueTx) inStates(states ...queue.State) (prefixes []string) {
 			continue
 		}
 		for _, table := range stateIndexes[state] {
-			prefixes = append(prefixes, prefix(table, q.name))
+			if table != groupedIndex || q.Counts.Grouped > 0 {
+				prefixes = append(prefixes, prefix(table, q.name))
+			}
 		}
 	}
 	return prefixes
@@ -180,6 +184,9 @@ func (q *queueTx) writeSlot(id string, old, s Slot) {
 		q.Counts.add(m, 1)
 		q.Extended = q.Extended || m.Meta != nil
 	}
+	if q.Counts.Grouped > 0 || q.Groups.LastTurn > 0 {
+		q.countInGroups(old, s)
+	}
 }
 
 // head returns the first queued message of a key. The entry is zero if there is
@@ -206,7 +213,7 @@ func (q *queueTx) keyLeased(key string) (leased bool) {
 // updateHead makes the head of a key ready if it is due, and blocks any other.
 func (q *queueTx) updateHead(key string) {
 	head, _ := q.head(key)
-	ready := indexEntry{key: prefix(turnIndex, q.name) + key}
+	ready := indexEntry{key: prefix(headIndex, q.name) + key}
 	ready.id, _ = get[string](q.tx, ready.key)
 	if ready.id == head.id {
 		return

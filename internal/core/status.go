@@ -105,9 +105,14 @@ func (tx *Tx) due(names []string) (yes bool, next int64) {
 		}
 		// Give each queue the same limit as a claim, so that both agree.
 		tx.promoted = 0
-		if q.Counts.Ready > 0 || q.catchUp(0) || q.Counts.Ready > 0 {
+		if q.Counts.claimable() > 0 || q.catchUp(0) || q.Counts.claimable() > 0 || q.needsReview() {
 			return true, 0
 		}
+		holdEnd := q.nextHoldEnd()
+		if holdEnd != 0 && holdEnd <= tx.Now.Millis() {
+			return true, 0
+		}
+		next = earliest(next, holdEnd)
 		if m := q.nextDue(); m != nil {
 			next = earliest(next, m.NotBefore)
 		}

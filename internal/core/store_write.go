@@ -204,18 +204,24 @@ func (s *Client) remove(ctx context.Context, name string, removal Removal) (uint
 
 // SetFailedNamespace implements queue.Store.
 func (s *Client) SetFailedNamespace(ctx context.Context, name, namespace string) error {
-	if err := rules.CheckNamespace(namespace); err != nil {
+	if err := cmp.Or(rules.CheckNamespace(namespace), rules.CheckQueue(name)); err != nil {
 		return err
 	}
-	return s.configure(ctx, name, call("setNamespace", name, namespace), func(q *Queue) { q.Namespace = namespace })
+	return Run(ctx, s.runner, &Op{Kind: Grow, Call: call("setNamespace", name, namespace), Apply: func(tx *Tx) error {
+		tx.writable(name).Namespace = namespace
+		return nil
+	}})
 }
 
 // Configure implements queue.Store.
 func (s *Client) Configure(ctx context.Context, name string, settings queue.Settings, only ...queue.Setting) error {
-	if err := validate.Settings(settings); err != nil {
+	if err := cmp.Or(validate.Settings(settings), rules.CheckQueue(name)); err != nil {
 		return err
 	}
-	all := []queue.Setting{queue.RetentionSetting, queue.MaxPendingSetting, queue.ConcurrencySetting, queue.RateSetting}
+	all := []queue.Setting{
+		queue.RetentionSetting, queue.MaxPendingSetting, queue.ConcurrencySetting, queue.RateSetting,
+		queue.GroupConcurrencySetting, queue.GroupRateSetting,
+	}
 	if len(only) == 0 {
 		only = all
 	}
@@ -224,16 +230,18 @@ func (s *Client) Configure(ctx context.Context, name string, settings queue.Sett
 			return invalidField("Setting", fmt.Sprintf("is %q, must be one of %q", setting, all))
 		}
 	}
-	stored := Settings{millis(settings.Retention), int64(settings.MaxPending), int64(settings.Concurrency), int64(settings.Rate), millis(settings.Per)}
-	return s.configure(ctx, name, call("setSettings", name, stored, only), func(q *Queue) { q.setSettings(stored, only) })
-}
-
-func (s *Client) configure(ctx context.Context, name string, c Call, change func(*Queue)) error {
-	if err := rules.CheckQueue(name); err != nil {
-		return err
+	stored := Settings{
+		Retention: millis(settings.Retention), MaxPending: int64(settings.MaxPending),
+		Concurrency: int64(settings.Concurrency), Rate: int64(settings.Rate), Per: millis(settings.Per),
+		GroupConcurrency: int64(settings.GroupConcurrency), GroupRate: int64(settings.GroupRate), GroupPer: millis(settings.GroupPer),
 	}
-	return Run(ctx, s.runner, &Op{Kind: Grow, Call: c, Apply: func(tx *Tx) error {
-		change(&tx.writable(name).Queue)
-		return nil
-	}})
+	done, err := run(ctx, s, &Op{Kind: Grow, Call: call("setSettings", name, stored, only)}, func(tx *Tx) (bool, error) {
+		return tx.writable(name).setSettings(stored, only), nil
+	}, nil)
+	if err == nil && !done {
+		// The settings are durable, so the call has succeeded. If a step fails,
+		// claims continue the review.
+		_ = s.finishReview(ctx, name)
+	}
+	return err
 }

@@ -50,7 +50,8 @@ var ErrMarker = errors.New("another process has changed the destination")
 type Transfer interface {
 	// Export examines about limit records from the cursor after, which is empty
 	// at first and stays valid while the records are unchanged. The engine
-	// chooses the order, but a queue's record follows all its other records.
+	// chooses the order, but a group follows its messages, and a queue's record
+	// follows all its other records.
 	//
 	// An unfinished removal appears finished, unless the queue is Extended: that
 	// is queue.ErrNeedsOperator. A payload has only Size and Data, and no Data if
@@ -114,7 +115,7 @@ func (tx *Tx) refuseIfCopying() {
 
 // exportedTables lists the tables that a copy carries, in export order. Imports
 // are left out because each is tied to the ID of its store.
-var exportedTables = []string{failedTable, slotTable, noteTable, periodicTable, queueTable}
+var exportedTables = []string{failedTable, slotTable, noteTable, periodicTable, groupTable, queueTable}
 
 func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 	out := Exported{Revision: tx.Revision(), Unconfirmed: tx.Unconfirmed}
@@ -221,6 +222,9 @@ func (tx *Tx) importRecord(key string, record any) {
 	case periodicTable:
 		p, _ := record.(Periodic)
 		tx.queue(name).putPeriodic(rest, p)
+	case groupTable:
+		g, _ := record.(Group)
+		tx.queue(name).importGroup(rest, g)
 	case queueTable:
 		q := tx.queue(name)
 		r, ok := record.(Queue)
@@ -264,6 +268,9 @@ func EditMessages(record any, edit func(*Message)) any {
 // are released. All live messages count as ready, because their states depend
 // on the clock.
 func Portable(record any) any {
+	if g, ok := record.(Group); ok {
+		return g.portable()
+	}
 	if q, ok := record.(Queue); ok {
 		q.Counters.Released += uint64(q.Counts.Processing)
 		q.WaitingSince = 0 // the wait starts again

@@ -32,7 +32,7 @@ func TestEveryReadErrorRollsBack(t *testing.T) {
 		func() error {
 			return errOf(f.Update(ctx,
 				queue.ExtendChange{Receipt: r}, queue.FailChange{Receipt: r}, queue.ReprocessChange{FailedName: "failed"},
-				queue.ClaimChange{Queue: "q", Options: queue.ClaimOptions{Max: 3, Fair: true}}))
+				queue.ClaimChange{Queue: "q", Options: queue.ClaimOptions{Max: 3}}))
 		},
 		func() error { return errOf(f.DeleteQueue(ctx, "q")) },
 	} {

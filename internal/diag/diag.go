@@ -32,19 +32,22 @@ const (
 
 // Values of queue.Blocker.Reason, in the order in which they apply.
 const (
-	BlockedByExpiry      = "expired"        // it is past its NotAfter
-	BlockedByGeneration  = "generation"     // Message is the older generation of its ID
-	BlockedByChildren    = "children"       // Message is its first live child
-	BlockedByKind        = "unhandled_kind" // the last worker had no handler for it
-	BlockedByBackoff     = "backoff"        // it was retried or snoozed with a delay
-	BlockedBySchedule    = "schedule"       // it was enqueued with a due time
-	BlockedByKey         = "key"            // Message is first in its key
-	BlockedByImport      = "import"         // an import into its queue is open
-	BlockedByPause       = "paused"         // its queue is paused
-	BlockedByConcurrency = "concurrency"    // Message is the oldest one in processing
-	BlockedByRate        = "rate"           // its queue is at its rate limit
-	BlockedByPriority    = "priority"       // Message is ready and has a higher priority
-	BlockedByWorkers     = "workers"        // it only needs a worker with a free slot
+	BlockedByExpiry           = "expired"           // it is past its NotAfter
+	BlockedByGeneration       = "generation"        // Message is the older generation of its ID
+	BlockedByChildren         = "children"          // Message is its first live child
+	BlockedByKind             = "unhandled_kind"    // the last worker had no handler for it
+	BlockedByBackoff          = "backoff"           // it was retried or snoozed with a delay
+	BlockedBySchedule         = "schedule"          // it was enqueued with a due time
+	BlockedByKey              = "key"               // Message is first in its key
+	BlockedByImport           = "import"            // an import into its queue is open
+	BlockedByPause            = "paused"            // its queue is paused
+	BlockedByConcurrency      = "concurrency"       // Message is the oldest one in processing
+	BlockedByRate             = "rate"              // its queue is at its rate limit
+	BlockedByGroupPause       = "group_paused"      // its group is paused
+	BlockedByGroupConcurrency = "group_concurrency" // its group is at its concurrency limit
+	BlockedByGroupRate        = "group_rate"        // its group is at its rate limit
+	BlockedByPriority         = "priority"          // Message is ready and has a higher priority
+	BlockedByWorkers          = "workers"           // it only needs a worker with a free slot
 )
 
 // Values of queue.Returned.Cause.

@@ -32,7 +32,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		return c, "Enqueue", []any{name, c.Message}
 	case kind < 13 || p.receipts == nil:
 		o := queue.ClaimOptions{
-			Max: p.count(), MaxBytes: pick[int64](p, 0, 0, 0, 1, 150), Fair: p.flip(),
+			Max: p.count(), MaxBytes: pick[int64](p, 0, 0, 0, 1, 150),
 			Lease: p.lease(), Label: p.text(), WithoutHolder: p.flip(),
 		}
 		return queue.ClaimChange{Queue: name, Options: o}, "Claim", []any{name, o}
@@ -120,6 +120,7 @@ func (p *program) message() queue.Message {
 func (p *program) template() queue.Message {
 	m := queue.Message{ID: p.id(), Payload: p.payload(), Key: p.key()}
 	if p.extended && p.flip() {
+		m.Group = p.group()
 		m.Priority = p.priority()
 		m.Retention = p.retention()
 		m.TTL = pick(p, 0, 0, 1, time.Minute, 3*time.Minute)
@@ -169,6 +170,11 @@ func (p *program) settings() queue.Settings {
 		s.Rate = 1 + p.IntN(5)
 		s.Per = pick(p, 1, time.Minute, 2*time.Minute)
 	}
+	s.GroupConcurrency = pick(p, 0, 1, 2)
+	if p.flip() {
+		s.GroupRate = 1 + p.IntN(3)
+		s.GroupPer = pick(p, 1, time.Minute, 2*time.Minute)
+	}
 	return s
 }
 
@@ -209,6 +215,7 @@ func (p *program) id() string {
 }
 
 func (p *program) key() string       { return pick(p, "", "", "", "k", "k", "k 1", "k0", "L", "é") }
+func (p *program) group() string     { return pick(p, "", "", "g", "g", "g 1", " ", "é") }
 func (p *program) text() string      { return pick(p, "", "007", `"é" 100%`) }
 func (p *program) queue() string     { return pick(p, queues[0], queues[0], queues[1]) }
 func (p *program) namespace() string { return pick(p, "", "", namespaces[1]) }

@@ -145,6 +145,9 @@ func (p *program) backlog() {
 		if p.extended && p.IntN(10) == 0 {
 			batch[i].Priority = p.priority()
 		}
+		if p.extended && p.flip() {
+			batch[i].Group = fmt.Sprint("g", i%100)
+		}
 	}
 	p.call("EnqueueBatch", queues[0], batch)
 	p.advance(time.Minute)
@@ -189,6 +192,10 @@ func (p *program) administer() {
 		p.call("Pause", name, queue.PauseOptions{For: pick(p, 0, p.delay())})
 	case kind < 8:
 		p.call("Resume", name, queue.ResumeOptions{})
+		if p.extended {
+			p.call("Pause", name, queue.PauseOptions{Group: "g" + pick(p, "", " 1", "7"), For: p.delay()})
+			p.call("Resume", p.queue(), queue.ResumeOptions{Group: p.group()})
+		}
 	case kind < 10:
 		p.call("SetFailedNamespace", name, p.namespace())
 	case kind < 14:
@@ -232,6 +239,7 @@ func (p *program) read() {
 		p.call("Children", pick(p, p.ref(), recent(p, p.parents)))
 	case 10:
 		p.call("ListPeriodic", name)
+		p.call("ListGroups", name, queue.ListGroupsOptions{After: p.group(), Limit: page.Limit})
 	case 11:
 		if p.receipts != nil {
 			p.wait("WaitCancelled", recent(p, p.receipts), recent(p, p.receipts))

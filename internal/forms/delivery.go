@@ -17,6 +17,7 @@ type Delivery struct {
 	Fence      uint64     `json:"fence" doc:"a fencing token that increases with every claim in the store"`
 	Deadline   *time.Time `json:"deadline"`
 	Key        string     `json:"key,omitempty"`
+	Group      string     `json:"group,omitempty"`
 	EnqueuedAt time.Time  `json:"enqueued_at"`
 	LastError  string     `json:"last_error,omitempty"`
 	Failures   uint64     `json:"failures" doc:"earlier attempts that counted as failures"`
@@ -34,7 +35,7 @@ type Delivery struct {
 func DeliveryOf(d queue.Delivery) Delivery {
 	r := d.Receipt
 	return Delivery{
-		r.String(), r.Queue, r.ID, r.Generation, r.Attempt, d.Fence, OrNull(d.Deadline), d.Key,
+		r.String(), r.Queue, r.ID, r.Generation, r.Attempt, d.Fence, OrNull(d.Deadline), d.Key, d.Group,
 		d.EnqueuedAt.UTC(), d.LastError, d.Failures, d.Expiries, d.Checkpoint, d.UncountedExpiries, d.Kind, d.Headers, d.Children,
 	}
 }

@@ -18,6 +18,7 @@ type Entry struct {
 	NotBefore    *time.Time `json:"not_before"`
 	NotAfter     *time.Time `json:"not_after,omitempty" doc:"the time from which no attempt starts"`
 	Key          string     `json:"key,omitempty"`
+	Group        string     `json:"group,omitempty"`
 	Attempts     uint64     `json:"attempts"`
 	Uncounted    uint64     `json:"uncounted"`
 	Expiries     uint64     `json:"expiries"`
@@ -67,7 +68,7 @@ type Attempt struct {
 
 // A Blocker is the JSON form of queue.Blocker.
 type Blocker struct {
-	Reason     string     `json:"reason" enum:"BlockerReason" doc:"expired, generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, priority or workers"`
+	Reason     string     `json:"reason" enum:"BlockerReason" doc:"expired, generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, group_paused, group_concurrency, group_rate, priority or workers"`
 	WaitingFor string     `json:"waiting_for" doc:"the reason in words, which may change"`
 	Message    queue.Ref  `json:"message,omitzero" doc:"the message that it waits for"`
 	Until      *time.Time `json:"until,omitempty" doc:"when the reason ends by itself, if known"`
@@ -77,7 +78,7 @@ type Blocker struct {
 func EntryOf(e queue.Entry) Entry {
 	l := Entry{
 		Queue: e.Queue, ID: e.ID, Generation: e.Generation, State: string(e.State), Seq: e.Seq,
-		EnqueuedAt: OrNull(e.EnqueuedAt), NotBefore: OrNull(e.NotBefore), NotAfter: OrNull(e.NotAfter), Key: e.Key,
+		EnqueuedAt: OrNull(e.EnqueuedAt), NotBefore: OrNull(e.NotBefore), NotAfter: OrNull(e.NotAfter), Key: e.Key, Group: e.Group,
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
 		PayloadBytes: e.PayloadBytes, Object: e.Location,
 		Kind: e.Kind, Headers: e.Headers, Priority: e.Priority, Progress: e.Progress, Cancelling: e.Cancelling,

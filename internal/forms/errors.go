@@ -20,6 +20,7 @@ func errorf(format string, args ...any) error { return Error(fmt.Sprintf(format,
 // jsonNames maps the Go fields that a queue.FieldError can mention.
 var jsonNames = map[string]string{
 	"Children": "children", "Concurrency": "concurrency", "Cron": "cron", "Delay": "delay_ms", "Every": "every_ms",
+	"Group": "group", "GroupConcurrency": "group_concurrency", "GroupPer": "group_per_ms", "GroupRate": "group_rate",
 	"Headers": "headers", "IfExists": "if_exists", "Kind": "kind", "Message": "message", "Name": "name",
 	"NotBefore": "not_before", "Per": "per_ms", "Priority": "priority", "Progress": "progress", "Rate": "rate",
 	"Result": "result", "Retention": "retention_ms", "Unique": "unique", "UniqueFor": "unique_for_ms", "Zone": "zone",

@@ -15,6 +15,7 @@ type Template struct {
 	ID          string            `json:"id,omitempty" doc:"default: a generated ID. Set it, with if_exists keep, to make an enqueue safe to repeat while the message is live"`
 	Payload     json.RawMessage   `json:"payload" required:"true" doc:"any JSON value"`
 	Key         string            `json:"key,omitempty" doc:"messages with the same key are delivered in order, one at a time"`
+	Group       string            `json:"group,omitempty" doc:"such as a tenant; groups take turns, and each can be paused and limited"`
 	Priority    int               `json:"priority,omitempty" doc:"0 to 1,000; higher is claimed first"`
 	RetentionMS int64             `json:"retention_ms,omitempty" doc:"how long to keep the outcome; default: the queue's setting"`
 	TTLMS       int64             `json:"ttl_ms,omitempty" doc:"no attempt starts later than this long after the enqueue; the message then ends as expired"`
@@ -36,7 +37,7 @@ type Message struct {
 // Value converts m. The store validates the result.
 func (m Message) Value() (queue.Message, error) {
 	out := queue.Message{
-		ID: m.ID, Payload: m.Payload, Key: m.Key, Priority: m.Priority, Kind: m.Kind, Headers: m.Headers, Unique: m.Unique,
+		ID: m.ID, Payload: m.Payload, Key: m.Key, Group: m.Group, Priority: m.Priority, Kind: m.Kind, Headers: m.Headers, Unique: m.Unique,
 	}
 	var err error
 	out.IfExists, err = queue.ParseIfExists(cmp.Or(m.IfExists, "refuse"))
@@ -131,7 +132,7 @@ func (p Periodic) Value() (queue.Periodic, error) {
 // PeriodicOf converts a periodic message to its JSON form.
 func PeriodicOf(p queue.Periodic) Periodic {
 	m := p.Message
-	template := Template{m.ID, m.Payload, m.Key, m.Priority, m.Retention.Milliseconds(), m.TTL.Milliseconds(), m.Kind, m.Headers}
+	template := Template{m.ID, m.Payload, m.Key, m.Group, m.Priority, m.Retention.Milliseconds(), m.TTL.Milliseconds(), m.Kind, m.Headers}
 	out := Periodic{
 		Queue: p.Queue, Name: p.Name, Cron: p.Cron, Zone: p.Zone, EveryMS: p.Every.Milliseconds(),
 		SkipMissed: p.SkipMissed, KeepAll: p.KeepAll, Message: template, Next: OrNull(p.Next), Skipped: p.Skipped,

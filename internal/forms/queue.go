@@ -45,11 +45,15 @@ type Settings struct {
 	Concurrency int   `json:"concurrency"`
 	Rate        int   `json:"rate"`
 	PerMS       int64 `json:"per_ms"`
+
+	GroupConcurrency int   `json:"group_concurrency"`
+	GroupRate        int   `json:"group_rate"`
+	GroupPerMS       int64 `json:"group_per_ms"`
 }
 
 // SettingsOf converts settings to their JSON form.
 func SettingsOf(s queue.Settings) Settings {
-	return Settings{s.Retention.Milliseconds(), s.MaxPending, s.Concurrency, s.Rate, s.Per.Milliseconds()}
+	return Settings{s.Retention.Milliseconds(), s.MaxPending, s.Concurrency, s.Rate, s.Per.Milliseconds(), s.GroupConcurrency, s.GroupRate, s.GroupPer.Milliseconds()}
 }
 
 // A SettingsUpdate changes the settings that are not nil.
@@ -59,6 +63,10 @@ type SettingsUpdate struct {
 	Concurrency *int   `json:"concurrency" doc:"the maximum number of messages processing at once; 0: no limit"`
 	Rate        *int   `json:"rate" doc:"the most messages claimed in any period of per_ms. 0: no limit"`
 	PerMS       *int64 `json:"per_ms" doc:"required with a rate above 0"`
+
+	GroupConcurrency *int   `json:"group_concurrency" doc:"like concurrency, for each group"`
+	GroupRate        *int   `json:"group_rate" doc:"like rate, for each group"`
+	GroupPerMS       *int64 `json:"group_per_ms" doc:"required with a group_rate above 0"`
 }
 
 // Value returns the arguments for Configure. The list is empty if u changes nothing.
@@ -79,9 +87,38 @@ func (u SettingsUpdate) Value() (s queue.Settings, only []queue.Setting, err err
 		err = SetDuration(&s.Per, "per_ms", *u.PerMS)
 		only = append(only, queue.RateSetting)
 	}
+	if u.GroupConcurrency != nil {
+		s.GroupConcurrency = *u.GroupConcurrency
+		only = append(only, queue.GroupConcurrencySetting)
+	}
+	if u.GroupRate != nil {
+		s.GroupRate = *u.GroupRate
+		only = append(only, queue.GroupRateSetting)
+	}
+	if u.GroupPerMS != nil && err == nil {
+		err = SetDuration(&s.GroupPer, "group_per_ms", *u.GroupPerMS)
+		only = append(only, queue.GroupRateSetting)
+	}
 	if u.RetentionMS != nil && err == nil {
 		err = SetDuration(&s.Retention, "retention_ms", *u.RetentionMS)
 		only = append(only, queue.RetentionSetting)
 	}
 	return s, only, err
+}
+
+// A GroupStatus is the JSON form of queue.GroupStatus.
+type GroupStatus struct {
+	Name         string     `json:"name"`
+	Pending      uint64     `json:"pending" doc:"ready, scheduled and blocked"`
+	Ready        uint64     `json:"ready" doc:"pending and due, even if the group is paused or limited"`
+	Processing   uint64     `json:"processing"`
+	Paused       bool       `json:"paused"`
+	PausedUntil  *time.Time `json:"paused_until,omitempty" doc:"when the pause ends by itself"`
+	Limited      bool       `json:"limited" doc:"it is at its concurrency or rate limit"`
+	LimitedUntil *time.Time `json:"limited_until,omitempty" doc:"when the rate allows a claim; absent at the concurrency limit"`
+}
+
+// GroupStatusOf converts a group's status to its JSON form.
+func GroupStatusOf(g queue.GroupStatus) GroupStatus {
+	return GroupStatus{g.Name, g.Pending, g.Ready, g.Processing, g.Paused, OrNull(g.PausedUntil), g.Limited, OrNull(g.LimitedUntil)}
 }

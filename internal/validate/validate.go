@@ -45,6 +45,9 @@ func Message(m queue.Message) error {
 	if err := Kind(m.Kind); err != nil {
 		return err
 	}
+	if err := checkGroup(m.Group); err != nil {
+		return err
+	}
 	if m.UniqueFor == queue.UniqueWhileLive {
 		m.UniqueFor = 0
 	}
@@ -96,6 +99,13 @@ func TimeRange(since, until time.Time) error {
 		return &queue.FieldError{Field: "Until", Reason: inRange, Err: queue.ErrInvalid}
 	case !until.IsZero() && until.Before(since):
 		return &queue.FieldError{Field: "Until", Reason: "must not be before the start of the range", Err: queue.ErrInvalid}
+	}
+	return nil
+}
+
+func checkGroup(name string) error {
+	if rules.CheckText("group", name) != nil {
+		return &queue.FieldError{Field: "Group", Reason: "must be " + validText, Err: queue.ErrInvalidName}
 	}
 	return nil
 }
@@ -186,10 +196,7 @@ func ReleaseOptions(o queue.ReleaseOptions) (queue.ReleaseOptions, error) {
 
 // PauseOptions returns a *FieldError if an option is invalid.
 func PauseOptions(o queue.PauseOptions) error {
-	if o.Group != "" {
-		return &queue.FieldError{Field: "Group", Reason: "is not supported yet", Err: queue.ErrInvalid}
-	}
-	return checkRange("For", o.For, rules.MaxLease)
+	return cmp.Or(checkGroup(o.Group), checkRange("For", o.For, rules.MaxLease))
 }
 
 // FailOptions truncates Cause. It returns ErrInvalidName if As is not a valid ID.
@@ -280,10 +287,15 @@ func Settings(s queue.Settings) error {
 	if (s.Rate == 0) != (s.Per == 0) && s.Rate >= 0 && s.Per >= 0 {
 		return &queue.FieldError{Field: "Rate", Reason: "and Per must be set together", Err: queue.ErrInvalid}
 	}
+	if (s.GroupRate == 0) != (s.GroupPer == 0) && s.GroupRate >= 0 && s.GroupPer >= 0 {
+		return &queue.FieldError{Field: "GroupRate", Reason: "and GroupPer must be set together", Err: queue.ErrInvalid}
+	}
 	return cmp.Or(
 		checkRange("MaxPending", s.MaxPending, math.MaxInt32),
 		checkRange("Retention", s.Retention, rules.MaxLease), checkRange("Concurrency", s.Concurrency, math.MaxInt32),
 		checkRange("Rate", s.Rate, math.MaxInt32), checkRange("Per", s.Per, rules.MaxLease),
+		checkRange("GroupConcurrency", s.GroupConcurrency, math.MaxInt32),
+		checkRange("GroupRate", s.GroupRate, math.MaxInt32), checkRange("GroupPer", s.GroupPer, rules.MaxLease),
 	)
 }
 

@@ -71,7 +71,7 @@ func TestCheckedDefaults(t *testing.T) {
 }
 
 func TestCheckedKeepsExplicitValues(t *testing.T) {
-	claim := queue.ClaimOptions{Max: rules.MaxClaim, Lease: time.Millisecond, Label: "worker 1", Fair: true, WithoutHolder: true}
+	claim := queue.ClaimOptions{Max: rules.MaxClaim, Lease: time.Millisecond, Label: "worker 1", WithoutHolder: true}
 	if o, err := ClaimOptions(claim); err != nil || o != claim {
 		t.Errorf("claim: %+v, %v", o, err)
 	}

@@ -16,10 +16,15 @@ function Queue:claimBlocker(m)
   if self:paused() then return {Reason = 'paused', Until = tx.pauseEnd(self.Pause)} end
   if refill then return {Reason = 'rate', Until = refill} end
   if allowed == 0 then return self:blockedBy('concurrency', self:index('processing'):first('', LAST)) end
-  local first = self:prioritized(1)[1]
+  local name = meta(m).Group or ''
+  local group = self:groupStatus(name, self:group(name))
+  if group.Paused then return {Reason = 'group_paused', Until = group.PausedUntil} end
+  if group.LimitedUntil then return {Reason = 'group_rate', Until = group.LimitedUntil} end
+  if group.Limited then return {Reason = 'group_concurrency'} end
+  local first = self:candidates(1)[1]
   if first then
     local _, other = self:resolve(first)
-    if other.Meta.Priority > (meta(m).Priority or 0) then return self:blockedBy('priority', first) end
+    if (meta(other).Priority or 0) > (meta(m).Priority or 0) then return self:blockedBy('priority', first) end
   end
   return {Reason = 'workers'}
 end

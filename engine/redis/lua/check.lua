@@ -32,6 +32,9 @@ end
 function Queue:checkMeta(key, id, m)
   local x, live, failed = m.Meta, 0, 0
   check(self.Extended, 'queue not marked for the optional fields of', key)
+  if x.Group and m.State ~= 'failed' then
+    check(self:group(x.Group)[m.State == 'processing' and 'Processing' or 'Pending'] > 0, 'group that does not count', key)
+  end
   local owner = self:uniqueOwner(x.Unique) or NONE
   check(not x.Unique or x.Cancelled or m.State == 'failed' or owner.ID == id and not owner.Expires, 'unique key not held by', key)
   if self:hides(m.State) then return end -- its children no longer update it
@@ -89,9 +92,22 @@ end
 
 -- checkHead checks the rule that updateHead maintains.
 function Queue:checkHead(key)
-  local head, ready, x = self:head(key), self:turn(key), self:keyIndex(key)
+  local head, ready, x = self:head(key), self:readyOf(key), self:keyIndex(key)
   local ok = (head and head.id) == (ready and ready.id) or not ready and select(2, self:resolve(head)).State == 'scheduled'
   check(ok and x:count(RANK_QUEUED) <= 1, 'messages out of order in', x.prefix)
+end
+
+local function checkGroup(key, queue, name)
+  local q = tx.queue(queue)
+  local g, members = q:group(name), q:memberIndex(name)
+  checkIndexed(q:index('group'), name .. '\t')
+  local x, member = q:groupIndexKey(name, g)
+  if x then checkIndexed(x, member) end
+  check(g.Ready == members:count(LAST) and g.Ready <= g.Pending and g.Processing >= 0, 'wrong counts in', key)
+  local priority = g.Ready > 0 and select(2, q:resolve(q:firstMember(name))).Meta.Priority or 0
+  check(q.Extended and g.Turn <= q.Groups.LastTurn and g.Priority == priority, 'wrong turn or priority in', key)
+  check(g.HeldUntil ~= INDEFINITELY or q:heldUntil(g) == INDEFINITELY or q.Groups.Review ~= '', 'no reason to hold', key)
+  check((g.Expires > 0) == (g.Pending + g.Processing == 0 and not g.Paused), 'wrong expiry in', key)
 end
 
 local function checkQueue(key, name)
@@ -99,7 +115,7 @@ local function checkQueue(key, name)
   local n, c = q.Counts, q.Counters
   local function size(of) return q:index(of):count(LAST) end
   checkIndexed(index('queue '), number(q.Revision) .. '\t' .. name)
-  check(n.ready == size('ready') + size('head') and n.scheduled == size('scheduled') and n.blocked == size('blocked')
+  check(n.ready == size('ready') + size('grouped') and n.scheduled == size('scheduled') and n.blocked == size('blocked')
     and n.processing == size('processing') and n.failed == size('origin')
     and n.periodic == size('periodic') and n.waiting == size('waiting') and n.expiring == size('expiring'), 'wrong counts in', key)
   check(n.failed == c.Failed - c.Reprocessed - c.Purged and n.ready + n.scheduled + n.blocked + n.processing
@@ -134,7 +150,7 @@ end
 -- checkRecords and checkIndex take and return a cursor, which is empty at the
 -- start and at the end.
 function calls.checkRecords(cursor)
-  local checkRecord = {queue = checkQueue, slot = checkSlot, failed = checkFailed, note = checkNote, periodic = checkPeriodic}
+  local checkRecord = {queue = checkQueue, group = checkGroup, slot = checkSlot, failed = checkFailed, note = checkNote, periodic = checkPeriodic}
   local server, position = string.match(cursor, '(.*) (.*)')
   local page = redis.call('HSCAN', RECORDS, server == tx.server() and position or '0', 'COUNT', CHECK_STEP)
   for i = 1, #page[2], 2 do
@@ -154,10 +170,10 @@ end
 local function checkEntry(key)
   local kind, name, rest = splitKey(key)
   local prefix = kind .. ' '
-  local spansQueues = {queue = true, failed = true, expiry = true, tick = true, plan = true, delay = true, notafter = true}
+  local spansQueues = {queue = true, failed = true, expiry = true, tick = true, plan = true, delay = true, notafter = true, drained = true}
   if not spansQueues[kind] then prefix = prefix .. name .. ' ' end
   if kind == 'ended' then prefix = prefix .. string.match(rest, '^[^ ]* ?') end
-  if kind == 'key' then prefix = prefix .. string.match(rest, '^[^\t]*\t?') end
+  if kind == 'key' or kind == 'member' then prefix = prefix .. string.match(rest, '^[^\t]*\t?') end
   local e = index(prefix):entry(sub(key, #prefix + 1))
   if kind == 'queue' then
     if not tx.queue(e.id).stored or number(tx.queue(e.id).Revision) ~= e.key then mismatch(e) end
@@ -168,6 +184,12 @@ local function checkEntry(key)
     if e.id ~= '' or not get(plainRecord, prefix .. e.key) then mismatch(e) end
   elseif kind == 'ended' or kind == 'recent' then
     tx.resolveFinished(kind == 'ended' and name or '', e)
+  elseif kind == 'group' then
+    if e.id ~= '' or not get(groupRecord, prefix .. e.key) then mismatch(e) end
+  elseif kind == 'turn' or kind == 'hold' then
+    tx.queue(name):resolveGroup(e)
+  elseif kind == 'drained' then
+    queueOf(e):resolveGroup(e)
   elseif kind == 'expiry' then
     tx.resolveNote(e)
   elseif kind == 'tick' or kind == 'plan' then

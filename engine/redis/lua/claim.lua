@@ -12,14 +12,16 @@ function tx.claim(name, o)
   end
   if q.Paused or want <= 0 then return out, false end
   local n = q.Counts
-  local mark, touched, ready, scheduled, blocked = undoTop, q.touched, n.ready, n.scheduled, n.blocked
+  local mark, touched, groups = undoTop, q.touched, q.Groups
+  local ready, scheduled, blocked, held = n.ready, n.scheduled, n.blocked, n.held
 
-  local more = q:catchUp(want) > 0
+  local more = q:catchUpFor(want) > 0
   local horizon = more and q:nextDue()
+  local refreshed = q.Extended and q:refreshGroups(want)
   local size, batch, candidates, i = 0, want, {}, 1
   while #out.Deliveries < want do
     if not candidates[i] then
-      candidates, i = q:candidates(o.Fair, min(batch, want - #out.Deliveries)), 1
+      candidates, i = q:candidates(min(batch, want - #out.Deliveries)), 1
       if not candidates[1] then break end
       batch = min(2 * batch, want)
     end
@@ -31,15 +33,14 @@ function tx.claim(name, o)
     end
     local promoted, ok, prioritized = false, true, m.Meta and m.Meta.Priority
     if more and dueAfter(m, horizon) then
-      if not o.Fair and not prioritized then break end
-      promoted, ok = q:promoteBefore(m) -- fairness and priority keep only the order within a key
+      if n.grouped == 0 and not prioritized then break end
+      promoted, ok = q:promoteBefore(m) -- turns and priority keep only the order within a key
     end
     if promoted then
       candidates, batch = {}, 1
     elseif not ok or not tx.fits(m) or size > 0 and o.MaxBytes > 0 and size + tx.contentBytes(m) > o.MaxBytes then
       break
     elseif q:deliver(candidates[i].id, s, o, out) then
-      if o.Fair and not prioritized then q.Turn = m.Key end
       i, size = i + 1, size + tx.contentBytes(m)
     elseif #out.Damaged >= MAX_DAMAGED and #out.Deliveries + #out.Damaged >= want then
       return out, true
@@ -51,9 +52,12 @@ function tx.claim(name, o)
   if #out.Deliveries + #out.Damaged > 0 then return out, more end
   if more then
     q:catchUp(MAX_PROMOTE) -- those promoted so far were all blocked
+  elseif refreshed or q.Extended and q.foundHeld > 0 then
+    more = true
   else
     tx.rollback(mark) -- an empty claim commits nothing
-    q.touched, n.ready, n.scheduled, n.blocked = touched, ready, scheduled, blocked
+    q.touched, q.Groups = touched, groups
+    n.ready, n.scheduled, n.blocked, n.held = ready, scheduled, blocked, held
   end
   return out, more
 end
@@ -110,9 +114,9 @@ function Queue:deliver(id, s, o, out)
   m.Attempts = increment(m.Attempts, 'the attempt number')
   m.State, m.NotBefore, m.DelayedAt, m.Returned, m.Lease = 'processing', 0, 0, '', tx.newLease(o)
   self:count('Claimed')
-  if self.Settings.Rate then self:countClaim() end
+  if self.Settings.Rate then self.Window = tx.countedWindow(self.Settings, self.Window) end
   if self.Extended and not tx.pauseEnd(self.Pause) then self.Pause = NO_PAUSE end
-  self:putSlot(id, s, newSlot(s.Claimed and s.Pending, m))
+  self:putClaimed(id, s, m)
 
   local d = {
     Receipt = tx.receipt(self.name, id, m), Payload = payload,
@@ -120,6 +124,7 @@ function Queue:deliver(id, s, o, out)
   }
   -- The reply is stored too, so leave out what is usually empty.
   if m.Key ~= '' then d.Key = m.Key end
+  if m.Meta then d.Group = m.Meta.Group end
   if m.Meta then d.Kind, d.Headers, d.Children = m.Meta.Kind, m.Meta.Headers, m.Meta.Children end
   if checkpoint then d.Checkpoint, d.UncountedExpiries = checkpoint, m.Meta.UncountedExpiries end
   if m.Attempts > 1 or m.LastError ~= '' then d.LastError, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end
@@ -127,18 +132,21 @@ function Queue:deliver(id, s, o, out)
   return true
 end
 
+function Queue:putClaimed(id, s, m)
+  self:putSlot(id, s, newSlot(s.Claimed and s.Pending, m))
+  if self.Groups.LastTurn > 0 then self:takeTurn(m.Meta and m.Meta.Group or '') end
+end
+
 -- candidates returns up to limit ready entries in claim order.
-function Queue:candidates(fair, limit)
-  local first = self.Extended and self:prioritized(limit)
-  if first and first[1] then return first end
-  if not fair then return tx.oldest(self:inStates({'ready'}), 0, limit) end
-  local keys = self:index('turn')
-  local list = keys:entries(after(self.Turn), LAST, limit)
-  if list[1] then return list end
-  local nextRound = keys:entries('', LAST, limit)
-  list = self:index('ready'):entries('', LAST, nextRound[1] and 1 or limit)
-  for _, e in ipairs(nextRound) do list[#list + 1] = e end
-  return list
+function Queue:candidates(limit)
+  if self.Counts.grouped > 0 then return self:inTurn(limit) end
+  return self:ungrouped(limit)
+end
+
+function Queue:ungrouped(limit)
+  if self.Counts.ready == self.Counts.held then return NONE end
+  local first = self.Extended and self:index('priority'):entries('', LAST, limit)
+  return first and first[1] and first or self:index('ready'):entries('', LAST, limit)
 end
 
 function tx.contentBytes(m)

@@ -54,11 +54,16 @@ end
 function Queue:facts()
   local n = self.Counts
   local out = {Name = self.name, WaitingSince = self.WaitingSince, Bytes = n.bytes, FailedBytes = n.failedBytes}
-  local m = n.ready == 0 and self:nextDue()
-  if m and (out.WaitingSince < m.NotBefore or out.WaitingSince > tx.now) then out.WaitingSince = m.NotBefore end
+  if n.ready == n.held then
+    local m, due = self:nextDue(), self:nextHoldEnd()
+    if m then due = min(due or m.NotBefore, m.NotBefore) end
+    if due and (out.WaitingSince < due or out.WaitingSince > tx.now) then out.WaitingSince = due end
+  end
   if self.Pause.Until <= tx.now then out.WaitingSince = max(out.WaitingSince, self.Pause.Until) end
   tx.promoted = 0
   out.Status = self:status()
+  self:refreshGroups(0)
+  out.GroupsHeld = n.held > 0 and out.Status.Ready == n.held
   out.RateLimited = select(2, self:allowance()) ~= nil
   if out.Status.Processing > 0 then self:addLeaseFacts(out) end
   if out.Status.Pending > 0 then self:addUnhandledFacts(out) end

@@ -60,8 +60,9 @@ local function addIndexKeys(keys, q, id, s, m)
   elseif m.State == 'scheduled' then
     x, member = q:index('due'), number(m.NotBefore) .. ' ' .. seq
   elseif m.State == 'ready' and m.Key ~= '' then
-    x, member, byState = q:index('turn'), m.Key .. '\t' .. id, 'head'
+    x, member = q:index('head'), m.Key .. '\t' .. id
   end
+  if m.State == 'ready' and m.Meta and m.Meta.Group then byState = 'grouped' end
   if x then keys[n + 1], keys[n + 2], n = x, member, n + 2 end
   keys[n + 1], keys[n + 2] = q:index(byState), seq
   if m.Key ~= '' then

@@ -1,58 +1,77 @@
 local WINDOW_SLICES = 16
 
 local function publicSettings(s)
-  return s ~= NONE and with(s, {Retention = s.Retention and s.Retention * 1000, Per = s.Per and s.Per * 1000})
+  return s ~= NONE and with(s, {Retention = s.Retention and s.Retention * 1000, Per = s.Per and s.Per * 1000,
+    GroupPer = s.GroupPer and s.GroupPer * 1000})
 end
 
 function calls.setSettings(name, s, only)
   local q = tx.writable(name)
-  local settings = with(q.Settings, {})
+  local settings, before = with(q.Settings, {}), q:groupLimit()
   for _, setting in ipairs(only) do
     if setting == 'retention' then settings.Retention = s.Retention end
     if setting == 'max_pending' then settings.MaxPending = s.MaxPending end
     if setting == 'concurrency' then settings.Concurrency = s.Concurrency end
     if setting == 'rate' then settings.Rate, settings.Per = s.Rate, s.Per end
+    if setting == 'group_concurrency' then settings.GroupConcurrency = s.GroupConcurrency end
+    if setting == 'group_rate' then settings.GroupRate, settings.GroupPer = s.GroupRate, s.GroupPer end
   end
-  if equal(q.Settings, settings) then return end
-  q.Settings, q.Extended, q.Window = settings, true, settings.Rate ~= nil and q.Window
+  if not equal(q.Settings, settings) then
+    q.Settings, q.Extended, q.Window = settings, true, settings.Rate ~= nil and q.Window
+  end
+  if not equal(before, q:groupLimit()) then q:startReview() end
+  return q:reviewGroups(REMOVE_STEP)
 end
 
 function Queue:pending()
   return self.Counts.ready + self.Counts.scheduled + self.Counts.blocked
 end
 
-function Queue:window()
-  local list, per = {}, self.Settings.Per
-  for _, c in ipairs(self.Window or NONE) do
+-- A limit has the fields Concurrency, Rate and Per. A queue's own is its Settings.
+function Queue:groupLimit()
+  local s = self.Settings
+  return {Concurrency = s.GroupConcurrency, Rate = s.GroupRate, Per = s.GroupPer}
+end
+
+function tx.currentWindow(limit, window)
+  local list, per = {}, limit.Per or 0
+  for _, c in ipairs(window or NONE) do
     if tx.now - per < c.At and c.At <= tx.now + min(per, MAX_STEP_BACK) then list[#list + 1] = c end
   end
   return list
 end
 
-function Queue:countClaim()
-  local list, slice = self:window(), math.floor(self.Settings.Per / WINDOW_SLICES) + 1
+function tx.countedWindow(limit, window)
+  if not limit.Rate then return false end
+  local list, slice = tx.currentWindow(limit, window), math.floor(limit.Per / WINDOW_SLICES) + 1
   local last = list[#list]
   if last and math.floor(last.At / slice) >= math.floor(tx.now / slice) then
     list[#list] = {At = max(tx.now, last.At), Count = last.Count + 1}
   else
     list[#list + 1] = {At = tx.now, Count = 1}
   end
-  self.Window = list
+  return list
 end
 
-function Queue:freeSlots()
-  return max(0, (self.Settings.Concurrency or MAX_NUMBER) - self.Counts.processing)
+function tx.freeSlots(limit, processing)
+  return max(0, (limit.Concurrency or MAX_NUMBER) - processing)
 end
 
 -- allowance returns how many messages a claim may take now. If only the rate
--- limit makes that none, it also returns when that may change.
-function Queue:allowance()
-  local free, left = self:freeSlots(), self.Settings.Rate
+-- makes that none, it also returns when it allows one again.
+function tx.allowance(limit, processing, window)
+  local free, left = tx.freeSlots(limit, processing), limit.Rate
   if free == 0 or not left then return free end
-  local list = self:window()
-  for _, c in ipairs(list) do left = left - c.Count end
-  if left <= 0 then return 0, list[1].At + self.Settings.Per end
+  local list = tx.currentWindow(limit, window)
+  for i = #list, 1, -1 do
+    left = left - list[i].Count
+    if left <= 0 then return 0, list[i].At + limit.Per end
+  end
   return min(free, left)
+end
+
+function Queue:allowance()
+  return tx.allowance(self.Settings, self.Counts.processing, self.Window)
 end
 
 -- stillLimited reports whether the operation need not wake consumers: no slot is

@@ -7,6 +7,7 @@ function tx.entry(name, id, m)
   }
   local x = m.Meta
   if x then
+    e.Group = x.Group
     e.Kind, e.Headers, e.Priority, e.Cancelling = x.Kind, x.Headers, x.Priority, x.Cancelled
     e.NotAfter = x.NotAfter
     e.Parent, e.Children, e.LiveChildren, e.LostChild = x.Parent, x.Children, x.LiveChildren, x.LostChild
@@ -40,22 +41,36 @@ end
 function calls.peek(name, n)
   local q, out = tx.queue(name), {}
   if q:paused() or q:hides('ready') then return out end
-  q:catchUp(n)
-  for pass, list in ipairs({q:prioritized(n), tx.oldest(q:inStates({'ready'}), 0, n)}) do
+  local mark = undoTop
+  q:catchUpFor(n)
+  q:refreshGroups(n)
+  q:followClaim(n, out)
+  tx.rollback(mark)
+  tx.queues = {}
+  return out
+end
+
+-- followClaim adds to out the entries that a claim of n messages would take. The
+-- caller must roll back the leases that it takes.
+function Queue:followClaim(n, out)
+  repeat
+    local list = self:candidates(n - #out)
+    local last = #out + #list == n or #list == self.Counts.ready - self.Counts.held
     for _, e in ipairs(list) do
-      local _, m = q:resolve(e)
-      if pass == 1 or not meta(m).Priority then
-        if #out == n or not tx.fits(m) then return out end
-        out[#out + 1] = tx.withPayload(tx.entry(name, e.id, m), m)
+      local s, m = self:resolve(e)
+      if not tx.fits(m) then return end
+      out[#out + 1] = tx.withPayload(tx.entry(self.name, e.id, m), m)
+      if not last then
+        self:putClaimed(e.id, s, with(m, {State = 'processing', Attempts = m.Attempts + 1, Returned = '', Lease = {Deadline = 0}}))
       end
     end
-  end
-  return out
+  until last or not list[1]
 end
 
 function calls.show(name, id)
   local q, out = tx.queue(name), {}
   q:catchUp(0)
+  q:refreshGroups(0)
   local s = q:visibleSlot(id)
   for i, m in ipairs(messages(s)) do
     out[i] = tx.withPayload(tx.entry(name, id, m), m)

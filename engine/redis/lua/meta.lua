@@ -45,6 +45,7 @@ end
 
 function tx.newMeta(message, x)
   x.Kind, x.Headers, x.Priority, x.Retention = message.Kind, message.Headers, message.Priority, millis(message.Retention)
+  x.Group = message.Group
   x.Unique, x.UniqueFor = message.Unique, millis(message.UniqueFor)
   x.NotAfter = message.TTL and tx.after(message.TTL) or message.NotAfter
   return x
@@ -66,12 +67,15 @@ function Queue:accountMeta(s, sign)
   for _, m in ipairs(selected(s, '')) do
     if tx.waiting(m) then self.Counts.waiting = self.Counts.waiting + sign end
     if tx.expiring(m) then self.Counts.expiring = self.Counts.expiring + sign end
+    if meta(m).Group then self.Counts.grouped = self.Counts.grouped + sign end
   end
 end
 
 function Queue:addMetaKeys(keys, m, seq)
   local n, priority = #keys, m.Meta.Priority
-  if priority and m.State == 'ready' then
+  if m.Meta.Group and m.State == 'ready' then
+    keys[n + 1], keys[n + 2] = self:memberIndex(m.Meta.Group), number(MAX_PRIORITY - (priority or 0)) .. ' ' .. seq
+  elseif priority and m.State == 'ready' then
     keys[n + 1], keys[n + 2] = self:index('priority'), number(MAX_PRIORITY - priority) .. ' ' .. seq
   elseif tx.waiting(m) then -- lets Verify check the count in one step
     keys[n + 1], keys[n + 2] = self:index('waiting'), seq
@@ -81,8 +85,4 @@ function Queue:addMetaKeys(keys, m, seq)
     keys[n + 1], keys[n + 2] = index('notafter '), number(m.Meta.NotAfter) .. ' ' .. self.name .. ' ' .. seq
     keys[n + 3], keys[n + 4] = self:index('expiring'), seq -- for Verify, like waiting
   end
-end
-
-function Queue:prioritized(limit)
-  return self.Counts.ready > 0 and self:index('priority'):entries('', LAST, limit) or NONE
 end

@@ -71,7 +71,7 @@ function calls.sweep()
   if tx.expireSome() then return false end
   for _ = 1, REMOVE_STEP do
     local e = tx.dueEntries('expiry ', 1)[1]
-    if not e then return true end
+    if not e then return tx.sweepGroups() end
     local q = tx.resolveNote(e)
     local kind = tx.noteType(e.id)
     if kind == 'RemovalNote' then

@@ -15,15 +15,28 @@ end
 
 function tx.pause(name, o)
   local q = tx.writable(name)
-  if o.For == 0 then
+  if o.Group ~= '' then
+    q:pauseGroup(o.Group, o.For)
+  elseif o.For == 0 then
     q.Paused, q.Pause = true, NO_PAUSE
   elseif not q.Paused then
     q.Pause, q.Extended = tx.extendedPause(q.Pause, o.For), true
   end
 end
 
-function calls.resume(name)
+function Queue:pauseGroup(name, length)
+  local g = self:group(name)
+  if length == 0 then
+    g = with(g, {Paused = true, Pause = NO_PAUSE})
+  elseif not g.Paused then
+    g = with(g, {Pause = tx.extendedPause(g.Pause, length)})
+  end
+  self:putGroup(name, g)
+end
+
+function calls.resume(name, o)
   local q = tx.writable(name)
+  if o.Group ~= '' then return q:putGroup(o.Group, with(q:group(o.Group), {Paused = false, Pause = NO_PAUSE})) end
   if q:paused() and q.Extended then tx.announce('+', name) end -- it may have ticks or limits
   q.Paused, q.Pause = false, NO_PAUSE
 end

@@ -75,7 +75,8 @@ end
 
 function calls.maintenance()
   local out = {
-    Now = tx.now, Next = tx.nextTick() or 0, Sweep = tx.dueEntries('expiry ', 1)[1] ~= nil, Periodic = {},
+    Now = tx.now, Next = tx.nextTick() or 0, Periodic = {},
+    Sweep = (tx.dueEntries('expiry ', 1)[1] or tx.dueEntries('drained ', 1)[1]) ~= nil,
     MisdatedTicks = {}, MisdatedDelays = tx.misdated('delay ', 1)[1] ~= nil,
   }
   out.NextExpiry = tx.nextExpiry()

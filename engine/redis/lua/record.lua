@@ -80,20 +80,21 @@ local function checkTable(a) return assert(type(a) == 'table') and a end
 local plainRecord = {encode = checkTable, decode = checkTable}
 
 -- A queue is buffered as its array. Operations change a decoded working copy.
--- The array has ten more elements once the queue needs any of them.
+-- The array has more elements once the queue needs any of them.
 local EMPTY_QUEUE = {0, 0, false, '', '', '', '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 
+local NO_GROUPS = {LastTurn = 0, UngroupedTurn = 0, Review = '', ReviewBefore = 0}
 local NO_PAUSE = {At = 0, Until = 0}
 
 local queueRecord = {
   encode = checkTable,
-  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 10) and a end,
+  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 15) and a end,
 }
 
 local function encodeQueue(q)
   local n, c = q.Counts, q.Counters
   local a = {
-    q.Revision, q.Next, q.Paused, q.Cursor, q.Turn, q.Namespace, q.Removal,
+    q.Revision, q.Next, q.Paused, q.Cursor, q.Groups.Review, q.Namespace, q.Removal,
     n.ready, n.scheduled, n.blocked, n.processing, n.failed,
     c.Enqueued, c.Superseded, c.Claimed, c.Completed, c.Retried, c.Released,
     c.Reaped, c.Failed, c.Reprocessed, c.Cleared, c.Purged, c.Damaged,
@@ -102,18 +103,21 @@ local function encodeQueue(q)
   if q.Extended or c.Cancelled > 0 then
     a[28], a[29], a[30], a[31], a[32], a[33] = c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window
     a[34], a[35], a[36], a[37] = q.Pause.At, q.Pause.Until, n.expiring, c.Expired
+    a[38], a[39], a[40], a[41], a[42] = n.grouped, n.held, q.Groups.LastTurn, q.Groups.UngroupedTurn, q.Groups.ReviewBefore
   end
   return a
 end
 
 local function decodeQueue(a)
   return {
-    Revision = a[1], Next = a[2], Paused = a[3], Cursor = a[4], Turn = a[5], Namespace = a[6], Removal = a[7],
+    Revision = a[1], Next = a[2], Paused = a[3], Cursor = a[4], Namespace = a[6], Removal = a[7],
     WaitingSince = a[25], Extended = a[31] or false, Settings = a[32] or NONE, Window = a[33] or false,
     Pause = a[35] and {At = a[34], Until = a[35]} or NO_PAUSE,
+    Groups = a[40] and {LastTurn = a[40], UngroupedTurn = a[41], Review = a[5], ReviewBefore = a[42]} or NO_GROUPS,
     Counts = {
       ready = a[8], scheduled = a[9], blocked = a[10], processing = a[11], failed = a[12],
-      bytes = a[26], failedBytes = a[27], waiting = a[29] or 0, periodic = a[30] or 0, expiring = a[36] or 0,
+      bytes = a[26], failedBytes = a[27], waiting = a[29] or 0, periodic = a[30] or 0,
+      expiring = a[36] or 0, grouped = a[38] or 0, held = a[39] or 0,
     },
     Counters = {
       Enqueued = a[13], Superseded = a[14], Claimed = a[15], Completed = a[16], Retried = a[17], Released = a[18],
@@ -125,7 +129,7 @@ end
 
 -- restartsWait reports whether the change from the array a to q sets WaitingSince.
 local function restartsWait(q, a)
-  local paused, ready, claimed = a[3], a[8], a[15]
+  local paused, claimable, claimed = a[3], a[8] - (a[39] or 0), a[15]
   local resumed = not q.Paused and (paused or (a[35] or 0) ~= 0 and q.Pause.Until == 0)
-  return q.Counters.Claimed ~= claimed or resumed or ready == 0 and q.Counts.ready > 0
+  return q.Counters.Claimed ~= claimed or resumed or claimable == 0 and q.Counts.ready > q.Counts.held
 end

@@ -63,6 +63,10 @@ function calls.continueRemoval(name)
       q:dropChild(marker.key)
       budget = work > LONG_WORK and 0 or budget - 1
     end
+    for _, e in ipairs(q:index('group'):entries('', LAST, budget)) do
+      q:deleteGroup(e.key)
+      budget = budget - 1
+    end
     for _, e in ipairs(q:index('periodic'):entries('', LAST, budget)) do
       q:putPeriodic(e.key, NONE)
       budget = budget - 1

@@ -50,6 +50,10 @@ function Queue:catchUp(need)
   return due - need
 end
 
+function Queue:catchUpFor(n)
+  return self:catchUp(self.Counts.grouped > 0 and max(n, MAX_PROMOTE - tx.promoted) or n)
+end
+
 -- promoteBefore promotes the oldest due message of m's key that was enqueued
 -- before m. It returns whether there was one, and false if it gave up.
 function Queue:promoteBefore(m)

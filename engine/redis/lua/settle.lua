@@ -84,8 +84,10 @@ function tx.extend(r, length, progress)
   local q, s = tx.claimed(r)
   if not leased(s.Claimed) and q:keyLeased(s.Claimed.Key) then
     refuse('stale', r, r.Attempt, 'reaped, and another message with the same key is processing')
-  elseif not leased(s.Claimed) and q:freeSlots() == 0 then
+  elseif not leased(s.Claimed) and tx.freeSlots(q.Settings, q.Counts.processing) == 0 then
     refuse('stale', r, r.Attempt, 'reaped, and the queue is at its concurrency limit')
+  elseif not leased(s.Claimed) and tx.freeSlots(q:groupLimit(), q:group(s.Claimed.Meta and s.Claimed.Meta.Group or '').Processing) == 0 then
+    refuse('stale', r, r.Attempt, 'reaped, and its group is at its concurrency limit')
   end
   local m = unreaped(s.Claimed)
   m.Lease = renewed(m.Lease, length, progress)

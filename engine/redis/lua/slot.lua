@@ -74,7 +74,7 @@ end
 function Queue:resolve(e)
   local s = self:slot(e.id)
   if not contains(self:indexKeys(e.id, s), e.index, e.member) then mismatch(e) end
-  if s.Pending and s.Claimed and e.index ~= self:index('turn') and s.Pending.Seq == seqOf(e) then
+  if s.Pending and s.Claimed and e.index ~= self:index('head') and s.Pending.Seq == seqOf(e) then
     return s, s.Pending
   end
   return s, s.front
@@ -86,7 +86,7 @@ function Queue:inStates(states)
   for _, state in ipairs(states) do
     if self.Counts[state] > 0 and state ~= 'failed' then
       ranges[#ranges + 1] = {self:index(state), ''}
-      if state == 'ready' then ranges[#ranges + 1] = {self:index('head'), ''} end
+      if state == 'ready' and self.Counts.grouped > 0 then ranges[#ranges + 1] = {self:index('grouped'), ''} end
     end
   end
   return ranges
@@ -143,6 +143,7 @@ function Queue:writeSlot(id, old, s)
   set(slotRecord, 'slot ' .. self.name .. ' ' .. id, s.front and s or false)
   account(self, id, old, s, -1)
   account(self, id, s, old, 1)
+  if self.Counts.grouped > 0 or self.Groups.LastTurn > 0 then self:countInGroups(old, s) end
   self.touched = true
 end
 
@@ -158,14 +159,14 @@ function Queue:keyLeased(key)
   return key ~= '' and select(2, self:head(key))
 end
 
--- turn returns the entry of a key's ready message, or nil.
-function Queue:turn(key)
-  return self:index('turn'):first(key, after(key))
+-- readyOf returns the entry of a key's ready message, or nil.
+function Queue:readyOf(key)
+  return self:index('head'):first(key, after(key))
 end
 
 -- updateHead makes the head of a key ready if it is due, and blocks any other.
 function Queue:updateHead(key)
-  local head, ready = self:head(key), self:turn(key)
+  local head, ready = self:head(key), self:readyOf(key)
   if head and ready and head.id == ready.id then return end
   if ready then
     local s, m = self:resolve(ready)

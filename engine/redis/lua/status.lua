@@ -105,7 +105,10 @@ function calls.due(names, at)
       noteTime(step, refill)
       if allowed > 0 then
         tx.promoted = 0
-        if q.Counts.ready > 0 or q:catchUp(0) > 0 or q.Counts.ready > 0 then return {Found = q.name} end
+        if n.ready > n.held or q:catchUp(0) > 0 or n.ready > n.held or q:needsReview() then return {Found = q.name} end
+        local holdEnd = q:nextHoldEnd()
+        if holdEnd and holdEnd <= tx.now then return {Found = q.name} end
+        noteTime(step, holdEnd)
         noteNextDue(step, q)
       end
     end

@@ -2,7 +2,7 @@ local EXPORT_BYTES = 4 * 2 ^ 20 -- core.ExportBytes
 
 -- An export follows these indexes, because the order of a hash does not survive
 -- a restart.
-local EXPORTED = {'failed', 'blocked', 'head', 'ready', 'scheduled', 'processing', 'note', 'periodic', 'queue'}
+local EXPORTED = {'failed', 'blocked', 'grouped', 'ready', 'scheduled', 'processing', 'note', 'periodic', 'group', 'queue'}
 
 local function exportMessage(m)
   if not m then return nil end
@@ -29,6 +29,8 @@ function tx.visibleRecord(kind, e)
     tx.bytes = tx.bytes + textBytes(r.Attempts or NONE)
     if r.Message then r = with(r, {Message = exportMessage(tx.retainedMessage(r))}) end
     return {Key = key, Value = {recordType, r}}
+  elseif kind == 'group' then
+    return {Key = 'group ' .. e.key, Value = {'Group', get(groupRecord, 'group ' .. e.key) or mismatch(e)}}
   elseif kind == 'queue' then
     if tx.queue(e.id).Removal == 'queue' then return nil end
     local r = decodeQueue(encodeQueue((tx.queue(e.id):visible())))
@@ -98,6 +100,8 @@ function tx.importRecord(key, r)
     tx.queue(name):putNote(rest, r or NONE)
   elseif kind == 'periodic' then
     tx.queue(name):putPeriodic(rest, r or NONE)
+  elseif kind == 'group' then
+    tx.queue(name):importGroup(rest, r)
   elseif kind == 'queue' then
     local q = tx.queue(name)
     for field, value in pairs(r or {}) do

@@ -87,7 +87,7 @@ func (s featureStore) AckWithResult(ctx context.Context, r queue.Receipt, result
 }
 
 func (s featureStore) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {
-	if id := s.wrongClaim(ctx, name); id != "" && o.Max <= 1 && !o.Fair {
+	if id := s.wrongClaim(ctx, name); id != "" && o.Max <= 1 {
 		d, err := s.Load(ctx, name, id, queue.LoadOptions{Lease: o.Lease, WithoutHolder: o.WithoutHolder})
 		if err == nil { // a concurrent call may have taken it
 			return queue.Claimed{Deliveries: []queue.Delivery{d}}, nil

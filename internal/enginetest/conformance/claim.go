@@ -29,7 +29,6 @@ func claimNothing(s *fixture) {
 	s.ack(s.take(mail, "a").Receipt)
 	before = s.snapshot()
 	s.takes(mail, 5, "")
-	s.claim(mail, queue.ClaimOptions{Fair: true})
 	s.unchanged(before)
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Completed: 1})
 }
@@ -89,15 +88,14 @@ func claimMaxBytes(s *fixture) {
 	four := int64(len(`"four"`))
 	for _, c := range []struct {
 		most int64
-		fair bool
 		want string
 	}{
-		{3*four - 1, false, "a b"}, {3 * four, false, "a b c"}, {4 * four, false, "a b c"}, {4 * four, true, "a b c"},
-		{1, false, "a"}, {1, true, "a"}, {rules.DefaultMaxPayloadBytes, false, "a b c d e"}, {0, false, "a b c d e"},
+		{3*four - 1, "a b"}, {3 * four, "a b c"}, {4 * four, "a b c"},
+		{1, "a"}, {rules.DefaultMaxPayloadBytes, "a b c d e"}, {0, "a b c d e"},
 	} {
-		ds := s.claim(mail, queue.ClaimOptions{Max: 9, MaxBytes: c.most, Fair: c.fair})
+		ds := s.claim(mail, queue.ClaimOptions{Max: 9, MaxBytes: c.most})
 		if got := ids(ds); got != c.want {
-			s.Fatalf("Claim with MaxBytes %d, Fair %v: got %q, want %q", c.most, c.fair, got, c.want)
+			s.Fatalf("Claim with MaxBytes %d: got %q, want %q", c.most, got, c.want)
 		}
 		for _, d := range ds {
 			s.must(s.Store.Release(s.ctx, d.Receipt, queue.ReleaseOptions{}))

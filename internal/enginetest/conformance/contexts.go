@@ -81,6 +81,9 @@ func (s *fixture) calls() []call {
 		{"SetPeriodic", func(ctx context.Context) error { return errOf(s.Store.SetPeriodic(ctx, every(time.Hour))) }},
 		{"RunPeriodic", func(ctx context.Context) error { return errOf(s.Store.RunPeriodic(ctx, mail, "job")) }},
 		{"DeletePeriodic", func(ctx context.Context) error { return s.Store.DeletePeriodic(ctx, mail, "job") }},
+		{"ListGroups", func(ctx context.Context) error {
+			return errOf(s.Store.ListGroups(ctx, mail, queue.ListGroupsOptions{}))
+		}},
 		{"ListPeriodic", func(ctx context.Context) error { return errOf(s.Store.ListPeriodic(ctx, mail)) }},
 	}
 }

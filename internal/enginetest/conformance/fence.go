@@ -64,7 +64,7 @@ func fenceGrows(s *fixture) {
 		queue.ClaimChange{Queue: mail},
 		queue.ClaimChange{Queue: spool},
 		queue.EnqueueChange{Queue: spool, Message: message("y")},
-		queue.ClaimChange{Queue: spool, Options: queue.ClaimOptions{Fair: true}},
+		queue.ClaimChange{Queue: spool},
 	)
 	for _, i := range []int{0, 1, 3} {
 		next(out[i].Claimed.Deliveries[0])

@@ -12,7 +12,6 @@ import (
 var limitCases = []testCase{
 	{"priority, then age", priorityOrder},
 	{"priority keeps key order", priorityKeys},
-	{"priority in a fair claim", priorityFair},
 	{"priority with many due at once", priorityBacklog},
 	{"concurrency", limitConcurrency},
 	{"the rate window slides", limitRate},
@@ -46,11 +45,6 @@ func priorityKeys(s *fixture) {
 	s.enqueueBatch(mail, message("a", key("k")), message("x"), message("b", key("k"), priority(9)), message("y", priority(1)))
 	s.ack(s.takes(mail, 2, "y a")[1].Receipt)
 	s.takes(mail, 2, "b x")
-}
-
-func priorityFair(s *fixture) {
-	s.enqueueBatch(mail, message("c", key("c")), message("a", key("a")), message("x", priority(1)), message("b", key("b"), priority(1)))
-	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{Max: 9, Fair: true})), "x b a c")
 }
 
 func priorityBacklog(s *fixture) {

@@ -30,7 +30,6 @@ func pauseClaims(s *fixture) {
 	s.wantGauges(mail, gauges{ready: 2})
 	before := s.snapshot()
 	s.takes(mail, 5, "")
-	s.claimFair(mail, 5, "")
 	equal(s, "claimed", ids(s.update(queue.ClaimChange{Queue: mail})[0].Claimed.Deliveries), "")
 	equal(s, "peek", idsOf(s.peek(mail, 5)), "")
 	s.unchanged(before)

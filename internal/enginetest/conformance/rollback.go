@@ -48,7 +48,7 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 		queue.EnqueueChange{Queue: mail, Message: message("new")},
 		queue.EnqueueChange{Queue: mail, Message: message("pending", ifExists(queue.Replace))},
 		queue.EnqueueChange{Queue: "unheard/of", Message: message("new", withPayload(blank(100_000)))},
-		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 2, Fair: true}},
+		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 2}},
 		queue.ClaimChange{Queue: spool},
 		queue.CursorChange{Queue: mail, Cursor: "after"},
 		queue.CursorChange{Queue: "only/a/cursor", Cursor: "after"},
@@ -127,7 +127,6 @@ var rollbackCases = []testCase{
 	{"any refusal at any index", rollbackAtAnyIndex},
 	{"a conflict with an earlier change", rollbackOnConflict},
 	{"the last of many", rollbackLastOfMany},
-	{"the rotation of fair claims", rollbackFairRotation},
 }
 
 func rollbackAtAnyIndex(s *fixture) {
@@ -197,7 +196,7 @@ func rollbackLastOfMany(s *fixture) {
 	for range 100 {
 		changes = append(changes,
 			queue.EnqueueChange{Queue: mail, Message: message("", key("k"))},
-			queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Fair: true}},
+			queue.ClaimChange{Queue: mail},
 			queue.EnqueueChange{Queue: spool, Message: message("")})
 	}
 	s.refusedAt(len(changes), queue.ErrStale, append(slices.Clone(changes), queue.AckChange{Receipt: d.Receipt})...)
@@ -205,17 +204,4 @@ func rollbackLastOfMany(s *fixture) {
 	s.update(changes...)
 	s.wantGauges(mail, gauges{blocked: 99, processing: 2})
 	s.wantGauges(spool, gauges{ready: 100})
-}
-
-func rollbackFairRotation(s *fixture) {
-	s.putKeyed(mail, "a", "a1", "a2")
-	s.putKeyed(mail, "b", "b1", "b2")
-	s.putKeyed(mail, "c", "c1", "c2")
-	s.fairAck(mail, "a1")
-	fair := queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Fair: true}}
-	s.refusedAt(1, queue.ErrDuplicate, fair, queue.EnqueueChange{Queue: mail, Message: message("a2")})
-	out := s.update(fair)
-	equal(s, "claimed", ids(out[0].Claimed.Deliveries), "b1")
-	out = s.update(queue.ReleaseChange{Receipt: out[0].Claimed.Deliveries[0].Receipt}, fair)
-	equal(s, "claimed", ids(out[1].Claimed.Deliveries), "c1")
 }

@@ -69,7 +69,7 @@ var groups = []struct {
 	{"matrix", matrixCases()},
 	{"keys", keyCases},
 	{"blocking", blockingCases},
-	{"fair", fairCases},
+	{"groups", groupCases},
 	{"update", updateCases},
 	{"combined", combinedCases},
 	{"rollback", rollbackCases},

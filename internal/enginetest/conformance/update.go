@@ -120,7 +120,7 @@ func updateEmptyClaim(s *fixture) {
 	s.put(mail, "a", s.after(minute))
 	out := s.update(
 		queue.ClaimChange{Queue: mail},
-		queue.ClaimChange{Queue: "unknown", Options: queue.ClaimOptions{Fair: true}},
+		queue.ClaimChange{Queue: "unknown"},
 		queue.EnqueueChange{Queue: mail, Message: message("b")},
 	)
 	equal(s, "claimed", ids(out[0].Claimed.Deliveries)+ids(out[1].Claimed.Deliveries), "")

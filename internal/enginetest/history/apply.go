@@ -76,11 +76,15 @@ func (m *Model) apply(st Step, got *Result) Result {
 		return m.clear(st.Queue, st.Leased)
 	case DeleteQueue:
 		return m.deleteQueue(st.Queue)
-	case Pause:
-		m.pause(st)
-	case Resume:
-		m.queue(st.Queue).paused = false
-		m.queue(st.Queue).pausedUntil = 0
+	case Pause, Resume:
+		if st.Group != "" {
+			m.pauseGroup(st)
+		} else if st.Op == Pause {
+			m.pause(st)
+		} else {
+			m.queue(st.Queue).paused = false
+			m.queue(st.Queue).pausedUntil = 0
+		}
 	case Namespace:
 		m.queue(st.Queue).namespace = st.Space
 	case Configure:

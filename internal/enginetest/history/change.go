@@ -35,7 +35,7 @@ func single(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (out q
 }
 
 func claimOptions(st Step) queue.ClaimOptions {
-	return queue.ClaimOptions{Max: st.N, Fair: st.Fair, Lease: leaseOf(st), WithoutHolder: st.Holder == ""}
+	return queue.ClaimOptions{Max: st.N, Lease: leaseOf(st), WithoutHolder: st.Holder == ""}
 }
 
 func releaseOptions(st Step) queue.ReleaseOptions {

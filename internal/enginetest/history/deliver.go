@@ -50,49 +50,44 @@ func (m *Model) blocksKey(y *message) bool {
 
 func (m *Model) due(x *message) bool { return !m.lasts(x.notBefore) }
 
-// ready returns the claimable messages in claim order, whatever the limits.
-func (m *Model) ready(name string, fair bool) []*message {
+// next returns the message that a claim takes next, whatever the limits of the
+// queue itself, or nil.
+func (m *Model) next(name string) *message {
 	if m.paused(name) {
 		return nil
 	}
-	ready := slices.DeleteFunc(m.live(name), func(x *message) bool { return m.state(x) != queue.Ready })
-	slices.SortStableFunc(ready, func(a, b *message) int { return cmp.Compare(b.priority, a.priority) })
-	urgent := slices.IndexFunc(ready, func(x *message) bool { return x.priority == 0 })
-	if !fair || urgent < 0 {
-		return ready
+	ready := slices.DeleteFunc(m.live(name), func(x *message) bool { return m.state(x) != queue.Ready || m.groupHolds(x) })
+	if len(ready) == 0 {
+		return nil
 	}
-	return slices.Concat(ready[:urgent], inTurns(ready[urgent:], m.queue(name).turn))
+	x := slices.MinFunc(ready, func(a, b *message) int {
+		return cmp.Or(cmp.Compare(b.priority, a.priority), cmp.Compare(m.turn(a), m.turn(b)), cmp.Compare(a.seq, b.seq))
+	})
+	if x.priority > ready[0].priority {
+		m.reach("priority: it overtakes an older message")
+	} else if x != ready[0] {
+		m.reach("group: its turn comes before an older message")
+	}
+	return x
 }
 
-// inTurns orders messages by serving their keys in turn, starting after last.
-func inTurns(ready []*message, last string) (order []*message) {
-	byKey := map[string][]*message{}
-	var keys []string // sorted, with the empty key last
-	for _, x := range ready {
-		byKey[x.key] = append(byKey[x.key], x)
-		keys = append(keys, x.key)
+// peek returns the next n messages that claims take.
+func (m *Model) peek(name string, n int) (list []*message) {
+	later := m.Clone()
+	for x := later.next(name); x != nil && len(list) < n; x = later.next(name) {
+		list = append(list, m.at(x.place))
+		later.take(x, Step{}, Delivered{})
 	}
-	slices.Sort(keys)
-	keys = slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return key == "" })
-	turn := 0
-	for turn < len(keys) && last != "" && keys[turn] <= last {
-		turn++
-	}
-	keys = append(keys, "")
-	for ; len(order) < len(ready); turn++ {
-		key := keys[turn%len(keys)]
-		if mine := byKey[key]; len(mine) > 0 {
-			order = append(order, mine[0])
-			byKey[key] = mine[1:]
-		}
-	}
-	return order
+	return list
 }
 
 func (m *Model) claim(st Step, got *Result) (want Result) {
 	m.endLateBefore(st.Queue)
-	ready := m.ready(st.Queue, st.Fair)
-	for i, x := range ready[:min(len(ready), max(1, st.N))] {
+	for i := range max(1, st.N) {
+		x := m.next(st.Queue)
+		if x == nil {
+			break
+		}
 		if m.freeSlots(st.Queue) <= 0 {
 			m.reach("limit: concurrency stops a claim")
 			break
@@ -100,12 +95,6 @@ func (m *Model) claim(st Step, got *Result) (want Result) {
 		if m.freeRate(st.Queue) <= 0 {
 			m.reach("limit: the rate stops a claim")
 			break
-		}
-		if x.priority > 0 && slices.ContainsFunc(ready[i:], func(y *message) bool { return y.seq < x.seq }) {
-			m.reach("priority: it overtakes an older message")
-		}
-		if st.Fair && x.priority == 0 {
-			m.queue(st.Queue).turn = x.key
 		}
 		want.Deliveries = append(want.Deliveries, m.take(x, st, nth(got.Deliveries, i)))
 	}
@@ -159,8 +148,9 @@ func (m *Model) take(x *message, st Step, got Delivered) Delivered {
 	x.fence = m.fence
 	q.counters.Claimed++
 	m.countClaim(x.queue)
+	m.takeTurn(x)
 	return Delivered{
-		Receipt: m.receipt(x, got.Receipt), Content: x.content, Key: x.key, Fence: x.fence,
+		Receipt: m.receipt(x, got.Receipt), Content: x.content, Key: x.key, Group: x.group, Fence: x.fence,
 		Deadline: x.deadline, EnqueuedAt: x.enqueuedAt, LastError: x.lastError,
 		Failures: failures, Expiries: x.expiries, UncountedExpiries: x.uncountedExpiries, Children: x.children,
 	}

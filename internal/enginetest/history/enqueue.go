@@ -76,7 +76,7 @@ func (m *Model) addTree(st Step, parent *message, position int, want, got *Resul
 // newMessage returns message i of a step.
 func (m *Model) newMessage(st Step, i int) *message {
 	return &message{
-		place: place{queue: st.Queue}, id: st.IDs[i], key: nth(st.Keys, i),
+		place: place{queue: st.Queue}, id: st.IDs[i], key: nth(st.Keys, i), group: st.Group,
 		notBefore: max(st.NotBefore, m.later(st.Delay)), notAfter: m.later(st.TTL),
 		priority: st.Priority, retention: st.Retention,
 		unique: nth(st.Uniques, i), uniqueFor: cmp.Or(st.UniqueFor, rules.DefaultUniqueFor),
@@ -199,6 +199,7 @@ func (m *Model) replaceHolder(x, holder *message) error {
 
 // insert makes x the newest message of its queue.
 func (m *Model) insert(x *message) {
+	m.join(x)
 	q := m.queue(x.queue)
 	x.seq = q.next
 	x.enqueuedAt = m.Now

@@ -74,6 +74,7 @@ func (m *Model) reprocess(x *message, withoutChildren bool) error {
 	for _, child := range m.childrenOf(x) {
 		child.waived = child.waived || child.lostChild()
 	}
+	m.join(x)
 	x.phase = reprocessed
 	x.notAfter = 0
 	x.uncounted = x.attempts
@@ -113,6 +114,7 @@ func (m *Model) deleteQueue(name string) Result {
 		x.keptUntil, x.keyUntil = 0, 0 // only a parent can still see it
 	}
 	m.schedules = slices.DeleteFunc(m.schedules, func(s schedule) bool { return s.queue == name })
+	m.groups = slices.DeleteFunc(m.groups, func(g group) bool { return g.queue == name })
 	m.configure(Step{Queue: name})
 	m.queues[name] = &queueState{next: m.queue(name).next}
 	return Result{Count: uint64(len(stored))}

@@ -19,6 +19,7 @@ const (
 	Outcomes
 	Limits
 	Checkpoints
+	Groups
 
 	// Pressure adds expiry, MaxPending and timed pauses. It requires a Mix.Unit.
 	Pressure
@@ -39,10 +40,11 @@ var Themes = []Features{
 	Flows | UniqueKeys | Cancellation,
 	Checkpoints,
 	Limits | Priorities,
+	Groups | Priorities,
 	Schedules | Priorities | Cancellation,
 	Pressure | Flows | UniqueKeys | Outcomes,
 	Pressure | Schedules | Checkpoints,
-	Flows | UniqueKeys | Cancellation | Priorities | Outcomes | Checkpoints | Limits | Pressure | Schedules,
+	Flows | UniqueKeys | Cancellation | Priorities | Outcomes | Checkpoints | Limits | Groups | Pressure | Schedules,
 }
 
 // Theme returns a copy of x with the features of Themes[n], counted cyclically.
@@ -100,6 +102,18 @@ func (x Mix) primeFeatures() (out []Step) {
 			Step{Op: Enqueue, Queue: first, IDs: []string{id}, TTL: x.Unit, IfExists: queue.Replace},
 			Step{Op: Load, Queue: first, IDs: []string{id}, Holder: x.Holder})
 	}
+	if x.has(Groups) && !x.has(Limits) {
+		ids := []string{"g1", "g2", "g3"}
+		out = append(out, Step{Op: Enqueue, Queue: name, IDs: ids, Group: groupNames[0]}, load(ids[0]))
+		if x.Unit != 0 { // leaves a reaped lease in a group that is at its limit
+			expires := Step{Op: Load, Queue: name, IDs: ids[1:2], Lease: x.Unit}
+			out = append(out, expires, Step{Op: Advance, Delay: x.Unit}, Step{Op: Reap, Queues: x.Queues})
+		}
+		out = append(out,
+			Step{Op: Configure, Queue: name, Settings: queue.Settings{GroupConcurrency: 1}},
+			Step{Op: Configure, Queue: x.Queues[0], Settings: queue.Settings{GroupRate: 1, GroupPer: x.period()}},
+			Step{Op: Enqueue, Queue: x.Queues[0], IDs: ids, Group: groupNames[0]})
+	}
 	if x.has(Schedules) {
 		set := Step{Op: SetPeriodic, Queue: name, Schedule: Schedule{Name: "p", Every: x.Unit}}
 		out = append(out, set, Step{Op: Advance, Delay: x.Unit})
@@ -144,6 +158,9 @@ func (x Mix) messageOptions(st *Step, rng *rand.Rand) {
 		}
 		st.UniqueFor = pick(rng, queue.UniqueWhileLive, queue.UniqueWhileLive, x.period(), x.period(), 2*x.period(), 0)
 		st.IfExists = pick(rng, queue.Refuse, queue.Keep, queue.Replace, queue.Replace)
+	}
+	if x.has(Groups) && rng.IntN(4) > 0 {
+		st.Group = pick(rng, groupNames...)
 	}
 	if x.has(Priorities) {
 		st.Priority = pick(rng, 0, 0, 1, rules.MaxPriority)
@@ -193,6 +210,15 @@ func (x Mix) settings(st *Step, rng *rand.Rand) {
 		if rng.IntN(2) == 0 {
 			st.Settings.Rate = pick(rng, 1, 1, 2, 3)
 			st.Settings.Per = pick(rng, x.period(), 2*x.period())
+		}
+	}
+	if x.has(Groups) {
+		st.Settings.GroupConcurrency = pick(rng, 0, 1, 2)
+		if rng.IntN(2) == 0 {
+			// With a longer period, claims would count again unless a reap has
+			// removed their group. So the period never changes.
+			st.Settings.GroupRate = pick(rng, 1, 1, 2)
+			st.Settings.GroupPer = x.period()
 		}
 	}
 	st.Only = pick(rng, nil, nil, []queue.Setting{queue.RateSetting}, []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting})

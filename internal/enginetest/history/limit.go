@@ -31,6 +31,16 @@ func (m *Model) configure(st Step) {
 		settings.Rate = st.Settings.Rate
 		settings.Per = st.Settings.Per
 	}
+	if changes(queue.GroupConcurrencySetting) {
+		settings.GroupConcurrency = st.Settings.GroupConcurrency
+	}
+	if changes(queue.GroupRateSetting) {
+		settings.GroupRate = st.Settings.GroupRate
+		settings.GroupPer = st.Settings.GroupPer
+	}
+	if settings.GroupRate == 0 {
+		m.forgetGroupClaims(st.Queue)
+	}
 	if settings.Rate == 0 {
 		m.claims = slices.DeleteFunc(m.claims, func(c claim) bool { return c.queue == st.Queue })
 	}

@@ -57,6 +57,8 @@ var weights = []weight{
 	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes}, {ListFinished, 1, Outcomes}, {ShowFinished, 2, Outcomes},
 	{SetPeriodic, 4, Schedules}, {RunPeriodic, 2, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
 	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 3, Schedules},
+	{Enqueue, 10, Groups}, {Claim, 4, Groups}, {Configure, 3, Groups}, {Pause, 2, Groups}, {Resume, 2, Groups},
+	{ListGroups, 2, Groups}, {Peek, 2, Groups}, {Extend, 4, Groups}, {Load, 3, Groups}, {Reap, 3, Groups},
 	{Configure, 3, Limits}, {Claim, 4, Limits}, {Extend, 5, Limits}, {Reap, 4, Limits}, {Enqueue, 4, Limits}, {Load, 5, Limits},
 }
 
@@ -100,7 +102,9 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		x.messages(&st, rng, 1+rng.IntN(5)/4*2)
 	case Claim:
 		st.N = 1 + rng.IntN(3)/2
-		st.Fair = rng.IntN(2) == 0
+		if x.has(Groups) {
+			st.N = 1 + rng.IntN(3)
+		}
 		x.lease(&st, rng)
 	case Load:
 		st.IDs = []string{x.id(rng)}
@@ -124,9 +128,13 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st.IDs = []string{name}
 		st.WithoutChildren = op == Reprocess && x.has(Flows) && rng.IntN(2) == 0
 		st.FromStart = op == Reprocess && x.has(Checkpoints) && rng.IntN(2) == 0
-	case Pause:
-		if x.has(Pressure) {
+	case Pause, Resume:
+		if op == Pause && x.has(Pressure) {
 			st.Delay = pick(rng, 0, x.Unit, x.Unit, 2*x.Unit, 2*x.Unit)
+		}
+		if x.has(Groups) && rng.IntN(4) > 0 {
+			st.Group = pick(rng, groupNames...)
+			st.Delay = pick(rng, 0, x.period(), 2*x.period())
 		}
 	case Clear:
 		st.Leased = rng.IntN(3) == 0

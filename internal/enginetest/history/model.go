@@ -31,6 +31,7 @@ type Model struct {
 	messages  []*message // live and ended, sorted by place
 	schedules []schedule // sorted by queue and name
 	claims    []claim    // those that count towards a rate limit
+	groups    []group    // in the order of their turns
 	dead      []string   // holders
 	gens      []string   // all generations seen
 
@@ -46,7 +47,6 @@ type queueState struct {
 	paused      bool
 	pausedUntil int64  // may have passed
 	namespace   string // failed namespace
-	turn        string // key served last under fair rotation
 	cursor      string
 }
 
@@ -65,6 +65,7 @@ func (p place) compare(other place) int {
 type message struct {
 	place
 	id, gen, key string // gen is empty until a result shows it
+	group        string
 	enqueuedAt   int64
 	notBefore    int64 // 0: none
 	notAfter     int64 // 0: none
@@ -152,6 +153,7 @@ func (m *Model) Clone() *Model {
 		c.messages[i] = new(*x)
 	}
 	c.schedules = slices.Clone(m.schedules)
+	c.groups = slices.Clone(m.groups)
 	c.claims = slices.Clone(m.claims)
 	c.dead = slices.Clip(m.dead)
 	c.gens = slices.Clip(m.gens)
@@ -171,6 +173,9 @@ func (m *Model) parts() []any {
 	}
 	for _, s := range m.schedules {
 		parts = append(parts, s)
+	}
+	for _, g := range m.groups {
+		parts = append(parts, g)
 	}
 	for _, c := range m.claims {
 		parts = append(parts, c)

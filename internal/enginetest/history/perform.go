@@ -93,9 +93,9 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	case DeleteQueue:
 		a.Count, err = s.DeleteQueue(ctx, st.Queue)
 	case Pause:
-		err = s.Pause(ctx, st.Queue, queue.PauseOptions{For: st.Delay})
+		err = s.Pause(ctx, st.Queue, queue.PauseOptions{Group: st.Group, For: st.Delay})
 	case Resume:
-		err = s.Resume(ctx, st.Queue, queue.ResumeOptions{})
+		err = s.Resume(ctx, st.Queue, queue.ResumeOptions{Group: st.Group})
 	case Namespace:
 		err = s.SetFailedNamespace(ctx, st.Queue, st.Space)
 	case Configure:
@@ -141,7 +141,7 @@ func messages(st Step) []queue.Message {
 	var ms []queue.Message
 	for i, id := range st.IDs {
 		m := queue.Message{
-			ID: id, Payload: Payload(id, 0), Key: nth(st.Keys, i), Delay: st.Delay, TTL: st.TTL, IfExists: st.IfExists,
+			ID: id, Payload: Payload(id, 0), Key: nth(st.Keys, i), Group: st.Group, Delay: st.Delay, TTL: st.TTL, IfExists: st.IfExists,
 			Unique: nth(st.Uniques, i), Priority: st.Priority, Retention: st.Retention,
 		}
 		if m.Unique != "" {
@@ -190,7 +190,7 @@ func (a *Result) deliver(ds ...queue.Delivery) error {
 			return fmt.Errorf("%s: %w", d.Receipt, err)
 		}
 		a.Deliveries = append(a.Deliveries, Delivered{
-			Receipt: d.Receipt.String(), Content: content, Children: d.Children, Key: d.Key, Fence: d.Fence,
+			Receipt: d.Receipt.String(), Content: content, Children: d.Children, Key: d.Key, Group: d.Group, Fence: d.Fence,
 			Deadline: millis(d.Deadline), EnqueuedAt: millis(d.EnqueuedAt),
 			LastError: errorText(d.LastError), Failures: d.Failures, Expiries: d.Expiries, UncountedExpiries: d.UncountedExpiries,
 		})

@@ -56,6 +56,14 @@ func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 		var children []queue.Outcome
 		children, err = s.Children(ctx, refOf(st))
 		a.Outcomes = fates(children...)
+	case ListGroups:
+		var page queue.GroupPage
+		page, err = s.ListGroups(ctx, st.Queue, queue.ListGroupsOptions{})
+		for _, g := range page.Groups {
+			if g.Pending+g.Processing > 0 || g.Paused {
+				a.Groups = append(a.Groups, Group{g.Name, g.Pending, g.Ready, g.Processing, g.Paused, g.Limited})
+			}
+		}
 	case ListPeriodic:
 		a.Periodic, err = listPeriodic(ctx, s, st.Queue)
 	default:
@@ -73,7 +81,7 @@ func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 
 func entry(e queue.Entry) (Entry, error) {
 	s := Entry{
-		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key,
+		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key, Group: e.Group,
 		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore), NotAfter: millis(e.NotAfter),
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: errorText(e.LastError),
 		Returned: e.Returned, Fence: e.Fence, Deadline: millis(e.Deadline), Overdue: e.Overdue,

@@ -35,8 +35,9 @@ func (m *Model) read(st Step, got *Result) (want Result) {
 	case ShowFinished:
 		return m.showFinished(st, got)
 	case Peek:
-		next := m.ready(st.Queue, false)
-		want.Entries = m.entries(st, next[:min(st.N, len(next))], got)
+		want.Entries = m.entries(st, m.peek(st.Queue, st.N), got)
+	case ListGroups:
+		want.Groups = m.listGroups(st.Queue)
 	case Show:
 		want.Entries = m.entries(st, m.selected(st.Queue, st.IDs[0], ""), got)
 		if want.Entries == nil {
@@ -115,7 +116,7 @@ func (m *Model) entries(st Step, list []*message, got *Result) (out []Entry) {
 func (m *Model) entry(x *message, got Entry) Entry {
 	m.learn(x, got.ID, got.Gen)
 	s := Entry{
-		Queue: x.queue, ID: x.id, Gen: x.gen, Key: x.key, EnqueuedAt: x.enqueuedAt, Priority: x.priority,
+		Queue: x.queue, ID: x.id, Gen: x.gen, Key: x.key, Group: x.group, EnqueuedAt: x.enqueuedAt, Priority: x.priority,
 		Attempts: x.attempts, Uncounted: x.uncounted, Expiries: x.expiries, LastError: x.lastError,
 		NotBefore: x.notBefore, NotAfter: x.notAfter, Children: x.children, LostChild: m.hasChild(x, (*message).lostChild),
 	}

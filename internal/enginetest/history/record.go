@@ -128,6 +128,9 @@ func (x Mix) ReadSteps() []Step {
 		if x.has(Outcomes) {
 			out = append(out, Step{Op: ListFinished, Queue: name})
 		}
+		if x.has(Groups) {
+			out = append(out, Step{Op: ListGroups, Queue: name})
+		}
 		if x.has(Schedules) {
 			out = append(out, Step{Op: ListPeriodic, Queue: name})
 		}

@@ -36,6 +36,7 @@ type Result struct {
 
 	Outcomes []Fate     `json:"outcomes,omitempty"` // outcome, children; enqueue: the failed root
 	Periodic []Periodic `json:"periodic,omitempty"` // list periodic
+	Groups   []Group    `json:"groups,omitempty"`   // list groups
 
 	Gauges   map[string]queue.QueueStatus `json:"gauges,omitempty"` // status
 	Complete bool                         `json:"complete,omitempty"`
@@ -61,6 +62,7 @@ type Delivered struct {
 	Content    Content `json:"content,omitzero"`
 	Children   int     `json:"children,omitempty"`
 	Key        string  `json:"key,omitempty"`
+	Group      string  `json:"group,omitempty"`
 	Fence      uint64  `json:"fence"`
 	Deadline   int64   `json:"deadline,omitempty"`
 	EnqueuedAt int64   `json:"enqueued_at"`
@@ -89,6 +91,7 @@ type Entry struct {
 	Gen        string      `json:"gen"`
 	State      queue.State `json:"state"`
 	Key        string      `json:"key,omitempty"`
+	Group      string      `json:"group,omitempty"`
 	EnqueuedAt int64       `json:"enqueued_at"`
 	NotBefore  int64       `json:"not_before,omitempty"`
 	NotAfter   int64       `json:"not_after,omitempty"`
@@ -135,6 +138,16 @@ type Periodic struct {
 	LastRun   int64       `json:"last_run,omitempty"`
 	LastID    string      `json:"last_id,omitempty"`
 	LastState queue.State `json:"last_state,omitempty"`
+}
+
+// A Group is a queue.GroupStatus without its times.
+type Group struct {
+	Name       string `json:"name"`
+	Pending    uint64 `json:"pending,omitempty"`
+	Ready      uint64 `json:"ready,omitempty"`
+	Processing uint64 `json:"processing,omitempty"`
+	Paused     bool   `json:"paused,omitempty"`
+	Limited    bool   `json:"limited,omitempty"`
 }
 
 // text formats a step or result as one line of JSON.

@@ -91,6 +91,10 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 			m.reach("limit: concurrency stops the extension of a reaped lease")
 			return stale(x)
 		}
+		if x.phase == reaped && m.groupBusy(x.queue, x.group) {
+			m.reach("group: concurrency stops the extension of a reaped lease")
+			return stale(x)
+		}
 		if x.phase == reaped && slices.Contains(m.dead, x.holder) {
 			x.holder = ""
 		}

@@ -48,7 +48,8 @@ const (
 	Outcome      = "outcome"
 	Children     = "children"
 	ListPeriodic = "list periodic"
-	Cursor       = "cursor" // inside an update it sets the cursor
+	ListGroups   = "list groups" // only those with a live message or a pause
+	Cursor       = "cursor"      // inside an update it sets the cursor
 
 	// Events outside the store. Perform does not accept them.
 	Advance = "advance" // the clock is moved
@@ -63,6 +64,7 @@ type Step struct {
 	Receipt string   `json:"receipt,omitempty"`
 	Gen     string   `json:"gen,omitempty"` // cancel, run now, outcome, children
 
+	Group     string         `json:"group,omitempty"` // enqueue, pause, resume
 	Keys      []string       `json:"keys,omitempty"`
 	NotBefore int64          `json:"not_before,omitempty"`
 	TTL       time.Duration  `json:"ttl,omitempty"`
@@ -81,7 +83,6 @@ type Step struct {
 	Only     []queue.Setting `json:"only,omitempty"`    // configure
 
 	N      int           `json:"n,omitempty"`      // limit for claim, peek and reap
-	Fair   bool          `json:"fair,omitempty"`   // claim
 	Lease  time.Duration `json:"lease,omitempty"`  // claim, load, extend; 0: no deadline
 	Holder string        `json:"holder,omitempty"` // claim, load: the calling process; empty: WithoutHolder
 

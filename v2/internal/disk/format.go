@@ -28,7 +28,7 @@ const (
 	version  = 2
 
 	// indexFeature is required in every state. Earlier layouts lack it.
-	indexFeature = "index-3"
+	indexFeature = "index-4"
 
 	recordsStart = `,"records":[` + "\n"
 

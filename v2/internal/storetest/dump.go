@@ -89,7 +89,7 @@ func DumpStore(s *holdfast.Store) (string, error) {
 
 var generationToken = regexp.MustCompile(`[a-z2-7]{26}\.`)
 
-// DumpNotes describes the notes, periodic messages, rate windows and optional
+// DumpNotes describes the notes, periodic messages, groups, rate windows and optional
 // message fields. It reads the records, because no call shows an expired note.
 func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 	add := func(key string, value any) {
@@ -100,7 +100,7 @@ func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 	err := Inside(s).Read(context.Background(), func(_ *disk.Handles, tx *core.Tx) error {
 		return tx.Tables.Scan("", "~", func(key string, record any) bool {
 			switch r := record.(type) {
-			case core.Note, core.Periodic:
+			case core.Note, core.Periodic, core.Group:
 				add(key, r)
 			case core.Queue:
 				add(key, r.Window)

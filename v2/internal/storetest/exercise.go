@@ -157,7 +157,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 		{"scheduled", func() error {
 			return Second(s.Enqueue(ctx, "lease", queue.Message{ID: "later", Payload: []byte(`1`), NotBefore: time.Now().Add(time.Hour)}))
 		}},
-		{"fair claim with a holder", take(4, queue.ClaimOptions{Fair: true, Lease: time.Hour})},
+		{"claim with a holder", take(4, queue.ClaimOptions{Lease: time.Hour})},
 		{"extend", func() error { _, err := s.Extend(ctx, held[0].Receipt, 2*time.Hour); return err }},
 		{"retry", func() error {
 			return Second(s.Retry(ctx, held[0].Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "c"}))

@@ -30,9 +30,9 @@ func EveryMinute(name string) queue.Periodic {
 var (
 	WithEveryOption = queue.Message{
 		ID: "unique", Payload: []byte(`1`), Unique: "https://example.com/1", UniqueFor: time.Minute,
-		Retention: time.Minute, Priority: 7, Kind: "hook", Headers: map[string]string{"trace": "1"},
+		Retention: time.Minute, Group: "tenant 1", Priority: 7, Kind: "hook", Headers: map[string]string{"trace": "1"},
 	}
-	EverySetting = queue.Settings{Retention: time.Minute, Concurrency: 5, Rate: 9, Per: time.Hour}
+	EverySetting = queue.Settings{Retention: time.Minute, Concurrency: 5, Rate: 9, Per: time.Hour, GroupConcurrency: 2, GroupRate: 3, GroupPer: time.Minute}
 )
 
 // WithFlow leaves the child a of a flow processing, and b pending.

@@ -29,7 +29,6 @@ type claimIn struct {
 	Queue string `json:"queue" required:"true"`
 	leaseIn
 	Max    int   `json:"max" doc:"the maximum number of messages, up to 100; default: 1. A claim stops early at 16 MiB of payloads"`
-	Fair   bool  `json:"fair" doc:"take turns between keys instead of claiming the oldest first"`
 	WaitMS int64 `json:"wait_ms" doc:"how long to wait if no message is ready, up to 25,000; default: 0"`
 }
 
@@ -38,7 +37,7 @@ func claim(ctx context.Context, s *Server, in claimIn) (claimedLine, error) {
 	if err = cmp.Or(err, checkRange("max", cmp.Or(in.Max, 1), 1, maxClaim)); err != nil {
 		return claimedLine{}, err
 	}
-	o := queue.ClaimOptions{Max: in.Max, MaxBytes: maxBytes, Lease: lease, Label: in.Label, Fair: in.Fair, WithoutHolder: true}
+	o := queue.ClaimOptions{Max: in.Max, MaxBytes: maxBytes, Lease: lease, Label: in.Label, WithoutHolder: true}
 	waits, done, err := s.waitContext(ctx, in.WaitMS)
 	if err != nil {
 		return claimedLine{}, err

@@ -15,7 +15,7 @@ var enums = map[string][]string{
 	"AttemptEnd": {"completed", "retried", "failed", "cancelled", "reaped", "released", "snoozed", "unhandled"},
 	"BlockerReason": {
 		"expired", "generation", "children", "unhandled_kind", "backoff", "schedule", "key", "import", "paused",
-		"concurrency", "rate", "priority", "workers",
+		"concurrency", "rate", "group_paused", "group_concurrency", "group_rate", "priority", "workers",
 	},
 	"ErrorCode": errorCodes(),
 	"FindingCode": {

@@ -39,6 +39,26 @@ func resume(ctx context.Context, s *Server, in resumeIn) (nothing, error) {
 	return nothing{}, err
 }
 
+type listGroupsIn struct {
+	queueIn
+	After string `json:"after" doc:"the previous page's next"`
+	limitIn
+}
+
+type listGroupsOut struct {
+	Groups []forms.GroupStatus `json:"groups" doc:"sorted by name"`
+	Next   string              `json:"next" doc:"pass as after to continue; empty on the last page"`
+}
+
+func listGroups(ctx context.Context, s *Server, in listGroupsIn) (listGroupsOut, error) {
+	limit, err := in.limit()
+	if err != nil {
+		return listGroupsOut{}, err
+	}
+	page, err := s.Reader.ListGroups(ctx, in.Queue, queue.ListGroupsOptions{After: in.After, Limit: limit})
+	return listGroupsOut{convert(page.Groups, forms.GroupStatusOf), page.Next}, err
+}
+
 type deleteQueueOut struct {
 	Deleted uint64 `json:"deleted" doc:"the number of messages removed"`
 }

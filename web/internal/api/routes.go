@@ -15,7 +15,7 @@ var routes = []route{
 	post("/v1/enqueue-batch", batchBody, "Add several messages in one commit. If one is refused, none is added.", enqueueBatch),
 	post("/v1/enqueue-flow", batchBody, "Add a tree of messages in one commit. Each parent runs after its children.", enqueueFlow),
 
-	post("/v1/claim", smallBody, "Reap the queue's expired leases, then lease ready messages by priority and age.", claim),
+	post("/v1/claim", smallBody, "Reap the queue's expired leases, then lease ready messages by priority, their group's turn and age.", claim),
 	post("/v1/load", smallBody, "Lease a message by ID, even if it is scheduled or its previous lease has expired.", load),
 	post("/v1/ack", smallBody, "Complete a message, with an optional result.", ack),
 	post("/v1/release", smallBody, "Return a message to its queue without counting a failure.", release),
@@ -45,6 +45,7 @@ var routes = []route{
 	get("/v1/health", "List what keeps messages from running, with remedies. Unlike /healthz, it returns 200 during an outage.", health),
 	get("/v1/history", "Get the counts and rates that this server has sampled.", history),
 	get("/v1/stats", "Get this server's commit statistics. File engine only.", stats),
+	get("/v1/groups", "List a queue's groups with their counts, pauses and limits.", listGroups),
 	post("/v1/pause", smallBody, "Stop claims from a queue or one of its groups, for a time or until it is resumed.", pause),
 	post("/v1/resume", smallBody, "Allow claims from a paused queue.", resume),
 	post("/v1/configure", smallBody, "Change some of a queue's settings and return all of them.", configure),

@@ -42,7 +42,8 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		outcome.CancelCommand, outcome.RunNowCommand)
 	group("Inspect queues",
 		status.Command, status.HealthCommand, serve.Command, serve.LoginCommand, top.Command,
-		inspect.LsCommand, inspect.ShowCommand, inspect.PeekCommand, outcome.Command, outcome.ChildrenCommand)
+		inspect.LsCommand, inspect.ShowCommand, inspect.PeekCommand, inspect.GroupsCommand,
+		outcome.Command, outcome.ChildrenCommand)
 	group("Handle failures",
 		deadletter.FailedCommand, deadletter.ReprocessCommand)
 	group("Process messages by hand",

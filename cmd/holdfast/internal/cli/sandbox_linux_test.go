@@ -124,7 +124,8 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	run("", 0, "completion", "bash")
 	run("", 0, "tree")
 	run("", 0, "__complete", "show", "mail", "")
-	run("", 1, "claim", "mail", "--fair")
+	run("", 1, "claim", "mail")
+	run("", 0, "groups", "mail")
 	run("", 2, "enqueue", "a/ack", "1")
 
 	var out, errs bytes.Buffer

@@ -82,32 +82,3 @@ func TestKeysKeepTheirOrder(t *testing.T) {
 		s.Must("ack", c.Receipt)
 	}
 }
-
-func TestFairClaimsRotateOverKeys(t *testing.T) {
-	const enqueued = "a1 a2 a3 b1 c1 n1 b2"
-	for _, try := range []struct {
-		flags []string
-		want  string
-	}{
-		{nil, "a1 a2 a3 b1 c1 n1 b2"},
-		{[]string{"--fair"}, "a1 b1 c1 n1 a2 b2 a3"},
-	} {
-		s := clitest.NewStore(t)
-		for _, m := range strings.Fields(enqueued) {
-			args := []string{"enqueue", "chat", "1", "--id", m}
-			if m[0] != 'n' {
-				args = append(args, "--key", m[:1])
-			}
-			s.Must(args...)
-		}
-		var got []string
-		for range strings.Fields(enqueued) {
-			c := clitest.Decode[clitest.ClaimLine](t, s.Must(append([]string{"claim", "chat", "--json"}, try.flags...)...))
-			s.Must("ack", c.Receipt)
-			got = append(got, c.ID)
-		}
-		if strings.Join(got, " ") != try.want {
-			t.Errorf("claim %q: got %q, want %s", try.flags, got, try.want)
-		}
-	}
-}

@@ -67,7 +67,7 @@ func usageFromCobra(sess *session.Session, root *cobra.Command, err error) error
 
 // fieldFlags maps the fields that a queue.FieldError can name to their flags.
 var fieldFlags = map[string]string{
-	"Cron": "cron", "Every": "every", "Headers": "header", "Kind": "kind", "Priority": "priority", "Progress": "progress",
+	"Cron": "cron", "Every": "every", "Group": "group", "Headers": "header", "Kind": "kind", "Priority": "priority", "Progress": "progress",
 	"Result": "result", "Retention": "retention", "Unique": "unique", "UniqueFor": "unique-for", "Zone": "zone",
 	"Delay": "delay", "NotAfter": "not-after", "NotBefore": "at", "TTL": "ttl",
 }

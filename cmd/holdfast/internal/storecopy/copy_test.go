@@ -41,11 +41,11 @@ func TestEveryPairOfEngines(t *testing.T) {
 	})
 }
 
-// drain shows what no read does: the fence, the next position and the fair turn.
+// drain shows what no read does: the fence, the next position and the groups' turns.
 func drain(s store) (out []string) {
 	enqueue(s, "mail", "new", "k1", 0)
 	for range 20 {
-		for _, d := range must(s.Claim(ctx, "mail", queue.ClaimOptions{Fair: true})).Deliveries {
+		for _, d := range must(s.Claim(ctx, "mail", queue.ClaimOptions{})).Deliveries {
 			out = append(out, fmt.Sprintln(d.Receipt.ID, d.Fence, d.Attempt(), d.Failures))
 			check(s.Ack(ctx, d.Receipt))
 		}

@@ -100,8 +100,13 @@ func fill(s store) store {
 		enqueue(s, name, id, key, 0)
 		return must(s.Load(ctx, name, id, queue.LoadOptions{Label: "w"})).Receipt
 	}
-	enqueue(s, "mail", "fair", "k 2", 0)
-	must(s.Claim(ctx, "mail", queue.ClaimOptions{Fair: true}))
+	check(s.Configure(ctx, "mail", queue.Settings{GroupConcurrency: 1, GroupRate: 2, GroupPer: time.Hour}))
+	for i, group := range []string{"g 2", "g 2", "g 2", "g 1", "paused"} {
+		must(s.Enqueue(ctx, "mail", queue.Message{ID: fmt.Sprint("g", i), Group: group, Payload: []byte("1")}))
+	}
+	must(s.Claim(ctx, "mail", queue.ClaimOptions{}))
+	check(s.Pause(ctx, "mail", queue.PauseOptions{Group: "paused"}))
+	check(s.Pause(ctx, "mail", queue.PauseOptions{Group: "empty", For: time.Hour}))
 	claimed("mail", "twice", "k1")
 	enqueue(s, "mail", "twice", "k3", 0)
 	for _, id := range []string{"z", "m", "a"} {

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -29,14 +30,19 @@ var ranges = []keyRange{
 	{start: copyKey, end: copyKey + "\x00"},
 	{start: createdKey, end: createdKey + "\x00"},
 	index("delay", "holdfast_messages INDEXED BY holdfast_by_delay WHERE state = 'scheduled' AND delayed_at <> 0 AND", number("delayed_at"), word("queue"), number("seq")),
+	byTime("drained", "holdfast_groups INDEXED BY holdfast_groups_by_time WHERE ready = 0 AND expires <> 0 AND", "expires"),
 	index("due", "holdfast_messages INDEXED BY holdfast_by_time WHERE state = 'scheduled' AND", word("queue"), number("not_before"), number("seq")),
 	byOutcome("ended", "holdfast_finished_by_queue", word("queue"), word("state"), number("time_rank"), number("seq_rank")),
 	byTime("expiry", "holdfast_notes INDEXED BY holdfast_notes_by_time WHERE expires <> 0 AND", "expires"),
 	primary("failed", failed, word("namespace"), word("name")),
 	{start: fenceKey, end: fenceKey + "\x00"},
-	byState("head", "ready", 1),
+	primary("group", groups, word("queue"), text("name")),
+	byState("grouped", "ready", 1),
+	index("head", "holdfast_messages INDEXED BY holdfast_by_ready_key WHERE key_head = 1 AND", word("queue"), text("key")),
+	groupIndex("hold", "holdfast_groups_by_hold WHERE ready > 0 AND held_until NOT IN (0, 253402300800000)", number("held_until")),
 	index("key", "holdfast_messages INDEXED BY holdfast_by_key WHERE key <> '' AND", word("queue"), text("key"), digit("key_rank"), number("seq")),
 	index("lease", "holdfast_messages INDEXED BY holdfast_by_lease WHERE state = 'processing' AND", word("queue"), text("holder"), text("boot_id"), number("lease_end"), number("seq")),
+	index("member", "holdfast_messages INDEXED BY holdfast_by_group WHERE grouped = 1 AND", word("queue"), text("group_name"), number("priority_rank"), number("seq")),
 	index("notafter", "holdfast_messages INDEXED BY holdfast_by_not_after WHERE not_after <> 0 AND", number("not_after"), word("queue"), number("seq")),
 	primary("note", notes, word("queue"), word("name")),
 	index("origin", "holdfast_failed INDEXED BY holdfast_failed_by_queue WHERE", word("queue"), word("namespace"), word("name")),
@@ -50,7 +56,7 @@ var ranges = []keyRange{
 	byState("scheduled", "scheduled", 0),
 	primary("slot", messages, word("queue"), word("id")),
 	byTime("tick", "holdfast_periodic INDEXED BY holdfast_periodic_by_time WHERE", "next_tick"),
-	index("turn", "holdfast_messages INDEXED BY holdfast_by_ready_key WHERE key_head = 1 AND", word("queue"), text("key")),
+	groupIndex("turn", "holdfast_groups_by_turn WHERE ready > 0 AND held_until = 0"),
 	index("unhandled", "holdfast_messages INDEXED BY holdfast_unhandled WHERE returned = 'unhandled' AND", word("queue"), number("seq")),
 }
 
@@ -67,8 +73,8 @@ func rangeFrom(key string) *keyRange {
 	return &lastRange
 }
 
-func byState(name, state string, head int) keyRange {
-	source := fmt.Sprintf("holdfast_messages INDEXED BY holdfast_by_state WHERE state = '%s' AND key_head = %d AND", state, head)
+func byState(name, state string, grouped int) keyRange {
+	source := fmt.Sprintf("holdfast_messages INDEXED BY holdfast_by_state WHERE state = '%s' AND grouped = %d AND", state, grouped)
 	return index(name, source, word("queue"), number("seq"))
 }
 
@@ -82,6 +88,12 @@ func byTime(name, source, column string) keyRange {
 
 func byOutcome(name, sqlIndex string, fields ...field) keyRange {
 	return newRange(name, "holdfast_notes INDEXED BY "+sqlIndex+" WHERE time_rank <> 0 AND", "name", nil, fields)
+}
+
+// groupIndex returns an index of groups in which first precedes their turn.
+func groupIndex(name, source string, first ...field) keyRange {
+	fields := slices.Concat([]field{word("queue")}, first, []field{number("priority_rank"), number("turn"), text("name")})
+	return newRange(name, "holdfast_groups INDEXED BY "+source+" AND", "name", nil, fields)
 }
 
 func primary(name string, t *table, fields ...field) keyRange {

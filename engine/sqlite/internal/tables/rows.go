@@ -48,6 +48,7 @@ var (
 	messages = newTable("holdfast_messages", 3, func() row { return new(liveRow) })
 	failed   = newTable("holdfast_failed", 2, func() row { return new(failedRow) })
 	notes    = newTable("holdfast_notes", 2, func() row { return new(noteRow) })
+	groups   = newTable("holdfast_groups", 2, func() row { return new(groupRow) })
 	periodic = newTable("holdfast_periodic", 2, func() row { return new(periodicRow) })
 )
 
@@ -60,6 +61,8 @@ func rowsOf(rows []row, key string, record any) []row {
 		return append(rows, &queueRow{key, toJSON(r.Window), r})
 	case core.Note:
 		return append(rows, newNoteRow(first, second, r))
+	case core.Group:
+		return append(rows, newGroupRow(first, second, r))
 	case core.Periodic:
 		return append(rows, &periodicRow{first, second, toJSON(r.Meta), r})
 	case core.Failed:
@@ -86,7 +89,11 @@ func (r *queueRow) columns(list []column) []column {
 	return append(list, []column{
 		{"name", &r.name}, {"ready", &n.Ready}, {"scheduled", &n.Scheduled}, {"blocked", &n.Blocked},
 		{"processing", &n.Processing}, {"failed", &n.Failed}, {"paused", &r.Paused}, {"cursor", &r.Cursor},
-		{"failed_namespace", &r.Namespace}, {"next_seq", &r.Next}, {"last_fair_key", &r.Turn},
+		{"failed_namespace", &r.Namespace}, {"next_seq", &r.Next},
+		{"grouped", &n.Grouped}, {"held", &n.Held},
+		{"group_concurrency", &s.GroupConcurrency}, {"group_rate", &s.GroupRate}, {"group_per_ms", &s.GroupPer},
+		{"last_turn", &r.Groups.LastTurn}, {"ungrouped_turn", &r.Groups.UngroupedTurn},
+		{"review", &r.Groups.Review}, {"review_before", &r.Groups.ReviewBefore},
 		{"removal", (*string)(&r.Removal)}, {"waiting", &n.Waiting}, {"periodic", &n.Periodic},
 		{"retention_ms", &s.Retention}, {"concurrency", &s.Concurrency}, {"rate", &s.Rate}, {"per_ms", &s.Per},
 		{"rate_window", &r.window}, {"extended", &r.Extended}, {"total_cancelled", &c.Cancelled},
@@ -141,7 +148,8 @@ type liveRow struct {
 	lease core.Lease
 
 	// These make the SQL indexes sort like core's.
-	keyHead, prioritized            bool
+	group                           string
+	keyHead, grouped, prioritized   bool
 	keyRank, priorityRank, leaseEnd int64
 	notAfter                        int64
 }
@@ -158,8 +166,12 @@ func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
 	if m.Meta != nil && m.State != queue.Processing {
 		r.notAfter = m.Meta.NotAfter
 	}
-	if m.Meta != nil && m.Meta.Priority > 0 && m.State == queue.Ready {
-		r.prioritized = true
+	if m.Meta != nil {
+		r.group = m.Meta.Group
+		r.grouped = m.State == queue.Ready && r.group != ""
+		r.prioritized = m.State == queue.Ready && r.group == "" && m.Meta.Priority > 0
+	}
+	if r.grouped || r.prioritized {
 		r.priorityRank = int64(rules.MaxPriority - m.Meta.Priority)
 	}
 	switch {
@@ -183,7 +195,7 @@ func (r *liveRow) columns(list []column) []column {
 		{"label", &l.Label}, {"holder", &l.Holder}, {"boot_id", &l.BootID}, {"lease_end", &r.leaseEnd},
 		{"progress", &l.Progress}, {"prioritized", &r.prioritized}, {"priority_rank", &r.priorityRank},
 		{"delayed_at", &r.DelayedAt}, {"renewed_at", &l.RenewedAt},
-		{"claimed_at", &l.ClaimedAt}, {"not_after", &r.notAfter},
+		{"claimed_at", &l.ClaimedAt}, {"not_after", &r.notAfter}, {"group_name", &r.group}, {"grouped", &r.grouped},
 	}...)
 }
 

@@ -46,6 +46,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 		Flow     core.FlowNote
 		Removal  core.RemovalNote
 		Periodic core.Periodic
+		Group    core.Group
 	}
 	fill(reflect.ValueOf(&r).Elem(), new(int64))
 	r.Queue.Import = core.OpenImport{} // only the file engine opens imports
@@ -58,7 +59,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 	r.Outcome.State, r.Outcome.Generation = retained.State, retained.Generation
 
 	records := map[string]any{
-		"queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed, "periodic q a": r.Periodic,
+		"group q a": r.Group, "queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed, "periodic q a": r.Periodic,
 		"note q last:a": r.Outcome, "note q unique:a": r.Unique, "note q child:a:0000": r.Child,
 		"note q history:a": r.History, "note q flow:a": r.Flow, "note q removal": r.Removal,
 	}
@@ -81,7 +82,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 }
 
 func TestSchemaChangesWithItsVersion(t *testing.T) {
-	if got := fmt.Sprintf("%d %08x", version, crc32.ChecksumIEEE([]byte(schema))); got != "3 168c497b" {
+	if got := fmt.Sprintf("%d %08x", version, crc32.ChecksumIEEE([]byte(schema))); got != "4 40a16fdc" {
 		t.Errorf("version and checksum are %q: existing stores will be refused, so raise the version", got)
 	}
 }

@@ -28,7 +28,7 @@ type Conn interface {
 }
 
 // version must change with every change to schema.sql, comments included.
-const version = 3
+const version = 4
 
 //go:embed schema.sql
 var schema string

@@ -19,6 +19,8 @@ CREATE TABLE holdfast_queues (
   waiting           INTEGER NOT NULL DEFAULT 0, -- blocked parents with live children
   expiring          INTEGER NOT NULL DEFAULT 0, -- pending messages with a not_after
   periodic          INTEGER NOT NULL DEFAULT 0,
+  grouped           INTEGER NOT NULL DEFAULT 0, -- live messages that have a group
+  held              INTEGER NOT NULL DEFAULT 0, -- ready messages that their group holds back
   live_bytes        INTEGER NOT NULL DEFAULT 0, -- of payloads
   failed_bytes      INTEGER NOT NULL DEFAULT 0,
   waiting_since     INTEGER NOT NULL DEFAULT 0, -- ready messages have seen no claim since then
@@ -27,6 +29,9 @@ CREATE TABLE holdfast_queues (
   concurrency       INTEGER NOT NULL DEFAULT 0,
   rate              INTEGER NOT NULL DEFAULT 0,
   per_ms            INTEGER NOT NULL DEFAULT 0,
+  group_concurrency INTEGER NOT NULL DEFAULT 0,
+  group_rate        INTEGER NOT NULL DEFAULT 0,
+  group_per_ms      INTEGER NOT NULL DEFAULT 0,
   rate_window       TEXT NOT NULL DEFAULT '',   -- JSON: recent claims
   extended          INTEGER NOT NULL DEFAULT 0, -- 1: it may have notes or priorities
   paused            INTEGER NOT NULL DEFAULT 0, -- 1: until it is resumed
@@ -35,7 +40,10 @@ CREATE TABLE holdfast_queues (
   cursor            TEXT NOT NULL DEFAULT '',
   failed_namespace  TEXT NOT NULL DEFAULT '',
   next_seq          INTEGER NOT NULL DEFAULT 0,
-  last_fair_key     TEXT NOT NULL DEFAULT '',
+  last_turn         INTEGER NOT NULL DEFAULT 0,
+  ungrouped_turn    INTEGER NOT NULL DEFAULT 0, -- messages without a group follow this turn
+  review            TEXT NOT NULL DEFAULT '',   -- the next group to bring in line with the settings
+  review_before     INTEGER NOT NULL DEFAULT 0, -- an earlier clock starts a review
   removal           TEXT NOT NULL DEFAULT '', -- set during a clear or deletion
   total_enqueued    INTEGER NOT NULL DEFAULT 0,
   total_superseded  INTEGER NOT NULL DEFAULT 0,
@@ -61,8 +69,10 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
   key           TEXT NOT NULL DEFAULT '',
   key_head      INTEGER NOT NULL DEFAULT 0, -- 1: the ready message of its key
   key_rank      INTEGER NOT NULL DEFAULT 0, -- 0: processing, 1: in line, 2: not yet in line
-  prioritized   INTEGER NOT NULL DEFAULT 0, -- 1: ready, with a priority
-  priority_rank INTEGER NOT NULL DEFAULT 0, -- then 1000 minus that priority
+  group_name    TEXT NOT NULL DEFAULT '',
+  grouped       INTEGER NOT NULL DEFAULT 0, -- 1: ready, in a group
+  prioritized   INTEGER NOT NULL DEFAULT 0, -- 1: ready, with a priority and no group
+  priority_rank INTEGER NOT NULL DEFAULT 0, -- in both cases, 1000 minus the priority
   generation    TEXT NOT NULL,
   enqueued_at   INTEGER NOT NULL DEFAULT 0,
   not_before    INTEGER NOT NULL DEFAULT 0,
@@ -88,7 +98,7 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
   PRIMARY KEY (queue, id, seq)              -- an ID has at most two live generations
 ) STRICT, WITHOUT ROWID;
 
-CREATE INDEX holdfast_by_state ON holdfast_messages (state, key_head, queue, seq);
+CREATE INDEX holdfast_by_state ON holdfast_messages (state, grouped, queue, seq);
 
 CREATE INDEX holdfast_by_time ON holdfast_messages (queue, not_before, seq) WHERE state = 'scheduled';
 
@@ -104,7 +114,32 @@ CREATE INDEX holdfast_by_ready_key ON holdfast_messages (queue, key) WHERE key_h
 
 CREATE INDEX holdfast_by_priority ON holdfast_messages (queue, priority_rank, seq) WHERE prioritized = 1;
 
+CREATE INDEX holdfast_by_group ON holdfast_messages (queue, group_name, priority_rank, seq) WHERE grouped = 1;
+
 CREATE INDEX holdfast_by_lease ON holdfast_messages (queue, holder, boot_id, lease_end, seq) WHERE state = 'processing';
+
+CREATE TABLE holdfast_groups (
+  queue         TEXT NOT NULL,
+  name          TEXT NOT NULL,
+  pending       INTEGER NOT NULL DEFAULT 0, -- including ready
+  ready         INTEGER NOT NULL DEFAULT 0,
+  processing    INTEGER NOT NULL DEFAULT 0,
+  paused        INTEGER NOT NULL DEFAULT 0, -- these four are as in holdfast_queues
+  paused_at     INTEGER NOT NULL DEFAULT 0,
+  paused_until  INTEGER NOT NULL DEFAULT 0,
+  rate_window   TEXT NOT NULL DEFAULT '',
+  turn          INTEGER NOT NULL DEFAULT 0, -- the lowest is served first
+  priority_rank INTEGER NOT NULL DEFAULT 0, -- 1000 minus the highest priority that is ready
+  held_until    INTEGER NOT NULL DEFAULT 0, -- claims skip it. 253402300800000: until a commit frees it
+  expires       INTEGER NOT NULL DEFAULT 0, -- if it has no live message
+  PRIMARY KEY (queue, name)
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX holdfast_groups_by_turn ON holdfast_groups (queue, priority_rank, turn, name) WHERE ready > 0 AND held_until = 0;
+
+CREATE INDEX holdfast_groups_by_hold ON holdfast_groups (queue, held_until, priority_rank, turn, name) WHERE ready > 0 AND held_until NOT IN (0, 253402300800000);
+
+CREATE INDEX holdfast_groups_by_time ON holdfast_groups (expires, queue, name) WHERE ready = 0 AND expires <> 0;
 
 CREATE TABLE holdfast_failed (
   namespace     TEXT NOT NULL DEFAULT '',

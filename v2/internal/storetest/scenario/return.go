@@ -38,11 +38,12 @@ func withReaped(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 	storetest.Must(t, storetest.Second(s.Reap(t.Context(), queue.ReapOptions{Limit: 1})))
 }
 
-// withKeys is a store with messages of two keys and one without.
-func withKeys(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
-	var ms []queue.Message
-	for _, m := range []struct{ id, key string }{{"a1", "a"}, {"a2", "a"}, {"free", ""}, {"b1", "b"}} {
-		ms = append(ms, queue.Message{ID: m.id, Key: m.key, Payload: []byte(`"` + m.id + `"`)})
+// withGroups has two groups under limits, and a message without one.
+func withGroups(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
+	storetest.Must(t, s.Configure(t.Context(), "mail", queue.Settings{GroupConcurrency: 1, GroupRate: 1, GroupPer: time.Hour}))
+	ms := storetest.Smalls(4)
+	for i, group := range []string{"a", "a", "", "b"} {
+		ms[i].Group = group
 	}
 	storetest.Must(t, storetest.Second(s.EnqueueBatch(t.Context(), "mail", ms)))
 }
@@ -122,9 +123,14 @@ var returnScenarios = []Scenario{
 			return storetest.Second(s.Fail(ctx, r, queue.FailOptions{Cause: "no"}))
 		}),
 	}},
-	{Name: "claim-fair", Setup: withKeys, Steps: []Step{
-		take(queue.ClaimOptions{Fair: true}),
-		take(queue.ClaimOptions{Fair: true, Max: 3}),
+	{Name: "groups", Setup: withGroups, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, _ Receipts) error {
+			return s.Pause(ctx, "mail", queue.PauseOptions{Group: "b", For: time.Hour})
+		},
+		take(queue.ClaimOptions{Max: 3}),
+		func(ctx context.Context, s *holdfast.Store, _ Receipts) error {
+			return s.Configure(ctx, "mail", queue.Settings{GroupConcurrency: 2})
+		},
 	}},
 	{Name: "update", Setup: storetest.WithClaims, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {

@@ -63,7 +63,7 @@ func badStores() []badStore {
 		{"state of zeros", storetest.EditFile(disk.StateFile, "", strings.Repeat("\x00", 900)), queue.ErrCorrupt, disk.StateFile},
 		{"not JSON", storetest.EditFile(disk.StateFile, "", "hello"), queue.ErrCorrupt, disk.StateFile},
 		{"future version", storetest.EditFile(disk.StateFile, `"version":2`, `"version":3`), queue.ErrVersion, "version 3"},
-		{"unknown feature", storetest.EditFile(disk.StateFile, `["index-3"]`, `["index-3","wings"]`), queue.ErrVersion, `feature "wings"`},
+		{"unknown feature", storetest.EditFile(disk.StateFile, `["index-4"]`, `["index-4","wings"]`), queue.ErrVersion, `feature "wings"`},
 		{"other protocol", storetest.EditFile(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), queue.ErrCorrupt, "fs-safe-xml-queue"},
 		{"duplicate key", storetest.EditFile(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), queue.ErrCorrupt, "duplicate"},
 		{"case variant of a key", storetest.EditFile(disk.StateFile, `"recoveries":`, `"Recoveries":`), queue.ErrCorrupt, "Recoveries"},

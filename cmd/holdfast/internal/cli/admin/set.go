@@ -28,10 +28,12 @@ func SetCommand(sess *session.Session) *cobra.Command {
 
   concurrency=N          limit processing messages, across all workers
   rate=N/DURATION        limit claims to N in any such period
+  group_concurrency=N    like concurrency, for each group
+  group_rate=N/DURATION  like rate, for each group
   retention=DURATION     keep outcomes and results for this long
   failed_namespace=NAME  keep new failures in a separate namespace
 
-The first three default to 0, which turns them off.
+The limits and the retention default to 0, which turns them off.
 
 Without --queue (file engine only):
 
@@ -113,7 +115,7 @@ func acceptClock(ctx context.Context, sess *session.Session) error {
 	})
 }
 
-var queueSettings = []string{"failed_namespace", "retention", "concurrency", "rate"}
+var queueSettings = []string{"failed_namespace", "retention", "concurrency", "rate", "group_concurrency", "group_rate"}
 
 func applySetting(set *filestore.Settings, arg string) error {
 	name, value, ok := strings.Cut(arg, "=")

@@ -82,6 +82,10 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 			s.Concurrency, err = strconv.Atoi(value)
 		case "rate":
 			s.Rate, s.Per, ok = parseRate(value)
+		case "group_concurrency":
+			s.GroupConcurrency, err = strconv.Atoi(value)
+		case "group_rate":
+			s.GroupRate, s.GroupPer, ok = parseRate(value)
 		default:
 			ok = false
 		}
@@ -107,9 +111,16 @@ func parseRate(text string) (n int, per time.Duration, ok bool) {
 	return n, per, text == "0" || countErr == nil && periodErr == nil && n > 0 && per > 0
 }
 
+// rateText is the inverse of parseRate.
+func rateText(n int, per time.Duration) string {
+	if n == 0 {
+		return "0"
+	}
+	return fmt.Sprint(n, "/", per)
+}
+
 func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus) {
 	s := q.Settings
-	rate := "0"
 	if sess.JSON {
 		sess.PrintJSON(struct {
 			Queue string `json:"queue"`
@@ -118,8 +129,6 @@ func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus)
 		}{name, q.FailedNamespace, forms.SettingsOf(s)})
 		return
 	}
-	if s.Rate > 0 {
-		rate = fmt.Sprint(s.Rate, "/", s.Per)
-	}
-	sess.Printf("failed_namespace=%s\nretention=%s\nmax_pending=%d\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.MaxPending, s.Concurrency, rate)
+	sess.Printf("failed_namespace=%s\nretention=%s\nmax_pending=%d\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.MaxPending, s.Concurrency, rateText(s.Rate, s.Per))
+	sess.Printf("group_concurrency=%d\ngroup_rate=%s\n", s.GroupConcurrency, rateText(s.GroupRate, s.GroupPer))
 }

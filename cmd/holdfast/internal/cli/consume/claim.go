@@ -21,7 +21,7 @@ import (
 func ClaimCommand(sess *session.Session) *cobra.Command {
 	var n int
 	var lease, label string
-	var payload, fair bool
+	var payload bool
 	cmd := &cobra.Command{
 		Use:   "claim QUEUE",
 		Short: "Claim the next ready messages",
@@ -51,7 +51,7 @@ fails and the exit code is 5; any printed receipts are still valid.`,
 			}
 			ctx := cmd.Context()
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
-				o := queue.ClaimOptions{Max: n, Lease: d, Label: label, Fair: fair, WithoutHolder: true}
+				o := queue.ClaimOptions{Max: n, Lease: d, Label: label, WithoutHolder: true}
 				claimed, err := s.Claim(ctx, args[0], o)
 				u, err := uncertain.Resolve(ctx, s, err)
 				if err != nil {
@@ -75,7 +75,6 @@ fails and the exit code is 5; any printed receipts are still valid.`,
 		},
 	}
 	cmd.Flags().IntVarP(&n, "number", "n", 1, "claim up to `N` messages")
-	cmd.Flags().BoolVar(&fair, "fair", false, "take turns between keys instead of claiming the oldest first")
 	leaseFlags(cmd, &lease, &label, &payload)
 	return cmd
 }

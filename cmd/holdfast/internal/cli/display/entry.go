@@ -80,7 +80,7 @@ func BlockerText(b queue.Blocker) string {
 // OptionalFields returns the names and values of the fields that only some
 // messages have. An unused one has an empty value or is left out.
 func OptionalFields(e queue.Entry) [][2]string {
-	fields := [][2]string{{"kind", e.Kind}, {"progress", string(AppendCompact(nil, e.Progress))}}
+	fields := [][2]string{{"group", e.Group}, {"kind", e.Kind}, {"progress", string(AppendCompact(nil, e.Progress))}}
 	if !e.NotAfter.IsZero() {
 		fields = append(fields, [2]string{"not after", Time(e.NotAfter)})
 	}
@@ -120,6 +120,12 @@ func SettingsText(s queue.Settings) []string {
 	}
 	if s.Rate != 0 {
 		words = append(words, fmt.Sprint("rate=", s.Rate, "/", s.Per))
+	}
+	if s.GroupConcurrency != 0 {
+		words = append(words, fmt.Sprint("group_concurrency=", s.GroupConcurrency))
+	}
+	if s.GroupRate != 0 {
+		words = append(words, fmt.Sprint("group_rate=", s.GroupRate, "/", s.GroupPer))
 	}
 	return words
 }

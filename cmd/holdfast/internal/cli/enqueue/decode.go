@@ -20,7 +20,7 @@ func formOf(m queue.Message) forms.Message {
 	return forms.Message{
 		Template: forms.Template{
 			ID: m.ID, Key: m.Key, Priority: m.Priority, RetentionMS: millis(m.Retention), Kind: m.Kind, Headers: maps.Clone(m.Headers),
-			TTLMS: millis(m.TTL),
+			Group: m.Group, TTLMS: millis(m.TTL),
 		},
 		NotBefore: forms.OrNull(m.NotBefore), DelayMS: millis(m.Delay), IfExists: m.IfExists.String(), Unique: m.Unique,
 		NotAfter: forms.OrNull(m.NotAfter),

@@ -27,6 +27,7 @@ func (f *messageFlags) addTemplate(flags *pflag.FlagSet) {
 	flags.StringVar(&f.ID, "id", "", "message `ID` (default: generated)")
 	flags.StringVar(&f.file, "file", "", "read the input from `FILE`, or - for stdin")
 	flags.StringVar(&f.Key, "key", "", "deliver messages with this `KEY` in order, one at a time")
+	flags.StringVar(&f.Group, "group", "", "put the message in this `GROUP`, such as a tenant; groups take turns")
 	flags.IntVar(&f.Priority, "priority", 0, "priority `N` from 0 to 1000; higher is claimed first")
 	flags.DurationVar(&f.Retention, "retention", 0, "keep the outcome for this long (default: the queue's retention)")
 	flags.StringVar(&f.ttl, "ttl", "", "expire it unless it starts within this `DURATION`")
@@ -46,7 +47,7 @@ func (f *messageFlags) addAll(flags *pflag.FlagSet) {
 
 // parse completes f.Message, except for its payload. It does not call Check.
 func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
-	if err := flagval.NotEmpty(flags, "id", "key", "kind", "unique", "if-exists"); err != nil {
+	if err := flagval.NotEmpty(flags, "id", "key", "group", "kind", "unique", "if-exists"); err != nil {
 		return err
 	}
 	f.IfExists, err = queue.ParseIfExists(cmp.Or(f.ifExists, "refuse"))

@@ -134,7 +134,7 @@ func liveRow(e *queue.Entry) string {
 	}
 	state := display.StateText(*e)
 	for _, f := range display.OptionalFields(*e) {
-		if f[1] != "" && slices.Contains([]string{"kind", "priority", "progress"}, f[0]) {
+		if f[1] != "" && slices.Contains([]string{"group", "kind", "priority", "progress"}, f[0]) {
 			state += ", " + f[0] + " " + display.TruncateRunes(f[1], 30)
 		}
 	}

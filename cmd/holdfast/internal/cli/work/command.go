@@ -178,7 +178,7 @@ func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, l
 		headers = string(display.JSON(d.Headers))
 	}
 	cmd.Env = append([]string{
-		"HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key,
+		"HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key, "HOLDFAST_GROUP=" + d.Group,
 		fmt.Sprint("HOLDFAST_ATTEMPT=", r.Attempt), fmt.Sprint("HOLDFAST_FENCE=", d.Fence), "HOLDFAST_RECEIPT=" + r.String(),
 		"HOLDFAST_GENERATION=" + r.Generation, "HOLDFAST_KIND=" + d.Kind, "HOLDFAST_HEADERS=" + headers, fmt.Sprint("HOLDFAST_CHILDREN=", d.Children),
 	}, c.env...)

@@ -144,7 +144,6 @@ environment, results and signals.`,
 	flags.StringArrayVar(&w.kinds, "kind", nil, "handle only this `KIND` and leave others to other workers; repeatable")
 	flags.StringVar(&o.Label, "label", "", "a `NAME` for this worker, shown by ls and show")
 	flags.BoolVar(&w.recover, "recover", false, "recover the store automatically after a crash")
-	flags.BoolVar(&o.Fair, "fair", false, "take turns between keys instead of claiming the oldest first")
 	flags.BoolVar(&w.untilComplete, "until-complete", false, "exit with 0 once nothing is pending or processing, even if messages failed")
 	flags.BoolVar(&w.untilIdle, "until-idle", false, "run what is ready, print when more is due and exit with 0; for cron")
 	flags.DurationVar(&w.budget, "budget", 0, "with --until-idle, stop claiming after this long, and --drain")

@@ -1,0 +1,184 @@
+local INDEFINITELY = MAX_MILLIS + 1
+
+local NO_GROUP = {
+  Turn = 0, Paused = false, Pause = NO_PAUSE, Window = false, Pending = 0, Ready = 0, Processing = 0,
+  Priority = 0, HeldUntil = 0, Expires = 0,
+}
+
+local groupRecord = {
+  encode = function(g)
+    return {g.Turn, g.Paused, g.Pause.At, g.Pause.Until, g.Window, g.Pending, g.Ready, g.Processing, g.Priority, g.HeldUntil, g.Expires}
+  end,
+  decode = function(a)
+    assert(#a == 11)
+    return {
+      Turn = a[1], Paused = a[2], Pause = {At = a[3], Until = a[4]}, Window = a[5], Pending = a[6], Ready = a[7],
+      Processing = a[8], Priority = a[9], HeldUntil = a[10], Expires = a[11],
+    }
+  end,
+}
+
+function Queue:group(name)
+  return get(groupRecord, 'group ' .. self.name .. ' ' .. name) or NO_GROUP
+end
+
+function Queue:memberIndex(name)
+  return index('member ' .. self.name .. ' ' .. name .. '\t')
+end
+
+-- groupIndexKey returns the Index and the member of a group's only entry besides
+-- that by name, or nil.
+function Queue:groupIndexKey(name, g)
+  if g.Ready == 0 and g.Expires > 0 then return index('drained '), timeKey(g.Expires, self.name, name) end
+  if g.Ready == 0 or g.HeldUntil == INDEFINITELY then return nil end
+  local place = number(MAX_PRIORITY - g.Priority) .. ' ' .. number(g.Turn) .. '\t' .. name
+  if g.HeldUntil == 0 then return self:index('turn'), place end
+  return self:index('hold'), number(g.HeldUntil) .. ' ' .. place
+end
+
+function Queue:resolveGroup(e)
+  local g = self:group(e.id)
+  local x, member = self:groupIndexKey(e.id, g)
+  if x ~= e.index or member ~= e.member then mismatch(e) end
+  return g
+end
+
+local function addToGroup(g, name, s, n)
+  for _, m in ipairs(messages(s)) do
+    if (meta(m).Group or '') == name then
+      local count = m.State == 'processing' and 'Processing' or 'Pending'
+      g[count] = g[count] + n
+      if m.State == 'ready' then g.Ready = g.Ready + n end
+    end
+  end
+end
+
+function Queue:countInGroup(name, old, s)
+  local g = with(name == '' and NO_GROUP or self:group(name), {})
+  local before = g.Pending + g.Processing
+  addToGroup(g, name, old, -1)
+  addToGroup(g, name, s, 1)
+  if name ~= '' then
+    if before == 0 then g.Turn = self:newTurn() end
+    self:putGroup(name, g)
+  elseif g.Pending + g.Processing > 0 and g.Pending + g.Processing == self:ungroupedCount() then
+    self:takeTurn('')
+  end
+end
+
+function Queue:countInGroups(old, s)
+  local seen = {}
+  for _, slot in ipairs({old, s}) do
+    for _, m in ipairs(messages(slot)) do
+      local name = meta(m).Group or ''
+      if not seen[name] then self:countInGroup(name, old, s) end
+      seen[name] = true
+    end
+  end
+end
+
+function Queue:putGroup(name, g)
+  local limit, windowEnd = self:groupLimit(), 0
+  g = with(g, {Priority = 0, Expires = 0})
+  if tx.pauseEnd(g.Pause) then
+    self:reviewIfSetBack(g.Pause.At, g.Pause.Until - g.Pause.At)
+  else
+    g.Pause = NO_PAUSE
+  end
+  local window = tx.currentWindow(limit, g.Window)
+  if window[1] then
+    windowEnd = window[#window].At + limit.Per
+    self:reviewIfSetBack(window[#window].At, limit.Per)
+  else
+    g.Window = false
+  end
+  if g.Ready > 0 then
+    local _, m = self:resolve(self:firstMember(name))
+    g.Priority = m.Meta.Priority or 0
+  end
+  g.HeldUntil = self:heldUntil(g)
+  if g.Pending + g.Processing == 0 and not g.Paused then
+    g.Expires = max(g.Pause.Until, windowEnd)
+    if g.Expires == 0 then g = NO_GROUP end
+  end
+  self:writeGroup(name, g)
+end
+
+local function held(g)
+  return g.HeldUntil > 0 and g.Ready or 0
+end
+
+local function sameGroup(a, b)
+  local x, y = groupRecord.encode(a), groupRecord.encode(b)
+  for i = 1, #x do
+    if x[i] ~= y[i] then return false end
+  end
+  return true
+end
+
+-- writeGroup stores g as it is, or deletes the group if g is NO_GROUP.
+function Queue:writeGroup(name, g)
+  local old = self:group(name)
+  if sameGroup(old, g) then return end
+  set(groupRecord, 'group ' .. self.name .. ' ' .. name, g ~= NO_GROUP and g)
+  if old == NO_GROUP or g == NO_GROUP then self:index('group'):set(name .. '\t', g ~= NO_GROUP) end
+  local oldIndex, oldMember = self:groupIndexKey(name, old)
+  local x, member = self:groupIndexKey(name, g)
+  if oldIndex ~= x or oldMember ~= member then
+    if oldIndex then oldIndex:set(oldMember, false) end
+    if x then x:set(member, true) end
+  end
+  self.Counts.held = self.Counts.held + held(g) - held(old)
+  self.Extended, self.touched = true, true
+end
+
+function Queue:deleteGroup(name)
+  self:writeGroup(name, NO_GROUP)
+end
+
+function Queue:groupAllowance(g)
+  return tx.allowance(self:groupLimit(), g.Processing, g.Window)
+end
+
+function Queue:heldUntil(g)
+  local allowed, refill = self:groupAllowance(g)
+  if g.Paused or allowed == 0 and not refill then return INDEFINITELY end
+  return max(tx.pauseEnd(g.Pause) or 0, min(refill or 0, MAX_MILLIS))
+end
+
+function tx.sweepGroups()
+  local due = tx.dueEntries('drained ', REMOVE_STEP)
+  for _, e in ipairs(due) do
+    local q = queueOf(e)
+    q:putGroup(e.id, q:resolveGroup(e))
+  end
+  return #due < REMOVE_STEP
+end
+
+function Queue:importGroup(name, g)
+  local counted = self:group(name)
+  g = with(g or NO_GROUP, {Pending = counted.Pending, Ready = counted.Ready, Processing = counted.Processing, Priority = counted.Priority})
+  self:writeGroup(name, sameGroup(g, NO_GROUP) and NO_GROUP or g)
+end
+
+function Queue:groupStatus(name, g)
+  if self:hides('ready') then g = with(g, {Pending = 0, Ready = 0}) end
+  if self:hides('processing') then g = with(g, {Processing = 0}) end
+  local pausedUntil, allowed, refill = tx.pauseEnd(g.Pause), self:groupAllowance(g)
+  return {
+    Name = name, Pending = g.Pending, Ready = g.Ready, Processing = g.Processing,
+    Paused = g.Paused or pausedUntil ~= nil, PausedUntil = pausedUntil, Limited = allowed == 0, LimitedUntil = refill,
+  }
+end
+
+function calls.listGroups(name, o)
+  local q, page = tx.queue(name), {Groups = {}}
+  if q.Removal == 'queue' then return page end
+  q:catchUp(0)
+  for i, e in ipairs(q:index('group'):entries(after(o.After), LAST, o.Limit + 1)) do
+    local g = q:group(e.key)
+    if g == NO_GROUP then mismatch(e) end
+    if i > o.Limit then page.Next = page.Groups[o.Limit].Name else page.Groups[i] = q:groupStatus(e.key, g) end
+  end
+  return page
+end
