@@ -4,7 +4,7 @@ import type { Ref, Schemas } from "./api.js";
 import { type Connection, dayMs, pause, pollGapMs, repeat, requestTimeoutMs } from "./connection.js";
 import { checkSize, HoldfastError } from "./errors.js";
 
-type Times = "not_before";
+type Times = "not_before" | "not_after";
 
 /** A message to enqueue. Its fields are those of the HTTP API; a time may be a Date. */
 export type Message<Payload = unknown> = Omit<Schemas["MessageIn"], "payload" | Times> & {

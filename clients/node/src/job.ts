@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import type { Body, Posts, Reply, Schemas } from "./api.js";
 import { pause } from "./connection.js";
 import { checkSize, HoldfastError, isLost } from "./errors.js";
-import { Fail, Interrupted, RetryAfter, Snooze } from "./verdicts.js";
+import { Fail, Interrupted, Pause, PauseGroup, RetryAfter, Snooze } from "./verdicts.js";
 
 /** One attempt at a message. Its data fields are those of a delivery in the HTTP API. */
 export interface Job<Payload = unknown, Checkpoint = unknown>
@@ -31,7 +31,7 @@ export interface Job<Payload = unknown, Checkpoint = unknown>
 /**
  * Processes one message. Returning completes it, even after an interruption, and
  * the value is its result. Throwing retries it with a backoff, unless the error is
- * a Fail, RetryAfter or Snooze.
+ * a Fail, RetryAfter, Snooze, PauseGroup or PauseQueue.
  */
 export type Handler<Payload = unknown, Checkpoint = unknown> = (job: Job<Payload, Checkpoint>) => unknown;
 
@@ -61,6 +61,9 @@ export class Attempt {
 
   /** Resolves when all requested saves have ended. */
   #saves: Promise<unknown> = Promise.resolve();
+
+  /** The pause that the handler has thrown. Without a group, it is for the queue. */
+  pause?: { error: Pause; group?: string };
 
   constructor(host: Host, delivery: Schemas["Delivery"]) {
     this.#host = host;
@@ -169,6 +172,10 @@ export class Attempt {
     const receipt = this.#receipt;
     if (error instanceof Snooze) {
       await this.#host.send("release", { receipt, delay_ms: error.ms });
+    } else if (error instanceof Pause) {
+      const group = error instanceof PauseGroup ? this.#job.group : undefined;
+      this.pause = { error, group };
+      await this.#host.send("release", { receipt, pause_ms: error.ms, pause_group: group });
     } else if (this.#interrupted.signal.aborted) {
       // An interruption is not the message's fault. A cancelled message ends here.
       await this.#host.send("release", { receipt });

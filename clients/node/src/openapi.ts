@@ -81,7 +81,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Reap the queue's expired leases, then lease ready messages by priority and age. */
+        /** Reap the queue's expired leases, then lease ready messages by priority, their group's turn and age. */
         post: operations["claim"];
         delete?: never;
         options?: never;
@@ -259,6 +259,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/groups": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List a queue's groups with their counts, pauses and limits. */
+        get: operations["groups"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/health": {
         parameters: {
             query?: never;
@@ -370,7 +387,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Stop claims from a queue. */
+        /** Stop claims from a queue or one of its groups, for a time or until it is resumed. */
         post: operations["pause"];
         delete?: never;
         options?: never;
@@ -679,7 +696,7 @@ export interface components {
         Blocker: {
             /** @description the message that it waits for */
             message?: components["schemas"]["Ref"];
-            /** @description generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, priority or workers */
+            /** @description expired, generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, group_paused, group_concurrency, group_rate, priority or workers */
             reason: components["schemas"]["BlockerReason"];
             /**
              * Format: date-time
@@ -690,7 +707,7 @@ export interface components {
             waiting_for: string;
         };
         /** @enum {string} */
-        BlockerReason: "generation" | "children" | "unhandled_kind" | "backoff" | "schedule" | "key" | "import" | "paused" | "concurrency" | "rate" | "priority" | "workers";
+        BlockerReason: "expired" | "generation" | "children" | "unhandled_kind" | "backoff" | "schedule" | "key" | "import" | "paused" | "concurrency" | "rate" | "group_paused" | "group_concurrency" | "group_rate" | "priority" | "workers";
         CancelOut: {
             /** @description the message is still processing, and an ack can still complete it */
             running: boolean;
@@ -706,7 +723,7 @@ export interface components {
             children?: number;
             /** Format: date-time */
             ended_at?: string;
-            /** @description why it failed or was cancelled */
+            /** @description why it failed, expired or was cancelled */
             error?: string;
             failed_name?: string;
             generation: string;
@@ -717,7 +734,7 @@ export interface components {
             queue: string;
             /** @description the result from the ack, with white space between tokens removed */
             result?: unknown;
-            /** @description completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing */
+            /** @description completed, failed, cancelled, expired or unknown; while it is live: ready, scheduled, blocked or processing */
             state: components["schemas"]["State"];
         };
         ChildrenOut: {
@@ -732,8 +749,6 @@ export interface components {
             total: number;
         };
         ClaimIn: {
-            /** @description take turns between keys instead of claiming the oldest first */
-            fair?: boolean;
             /** @description a name for the worker, shown in listings */
             label?: string;
             /** @description the length of the lease, up to 24 hours */
@@ -753,6 +768,14 @@ export interface components {
         ConfigureIn: {
             /** @description the maximum number of messages processing at once; 0: no limit */
             concurrency?: number | null;
+            /** @description like concurrency, for each group */
+            group_concurrency?: number | null;
+            /** @description required with a group_rate above 0 */
+            group_per_ms?: number | null;
+            /** @description like rate, for each group */
+            group_rate?: number | null;
+            /** @description the number of pending messages at which enqueues are refused; 0: no limit */
+            max_pending?: number | null;
             /** @description required with a rate above 0 */
             per_ms?: number | null;
             queue: string;
@@ -768,6 +791,7 @@ export interface components {
             completed: number;
             damaged: number;
             enqueued: number;
+            expired: number;
             failed: number;
             purged: number;
             reaped: number;
@@ -802,6 +826,7 @@ export interface components {
             /** @description a fencing token that increases with every claim in the store */
             fence: number;
             generation: string;
+            group?: string;
             headers?: {
                 [key: string]: string;
             };
@@ -829,6 +854,8 @@ export interface components {
         EnqueueIn: {
             /** @description instead of not_before: the delay before delivery */
             delay_ms?: number;
+            /** @description such as a tenant; groups take turns, and each can be paused and limited */
+            group?: string;
             /** @description at most 32, with 4 KiB in total */
             headers?: {
                 [key: string]: string;
@@ -841,6 +868,8 @@ export interface components {
             key?: string;
             /** @description selects a handler */
             kind?: string;
+            /** @description instead of ttl_ms: the time from which no attempt starts */
+            not_after?: string | null;
             /** @description the earliest time to deliver it */
             not_before?: string | null;
             /** @description any JSON value */
@@ -850,6 +879,8 @@ export interface components {
             queue: string;
             /** @description how long to keep the outcome; default: the queue's setting */
             retention_ms?: number;
+            /** @description no attempt starts later than this long after the enqueue; the message then ends as expired */
+            ttl_ms?: number;
             /** @description any text that identifies the work; held while the message is live and for unique_for_ms after its ack */
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
@@ -888,6 +919,7 @@ export interface components {
             failed_name?: string;
             fence?: number;
             generation: string;
+            group?: string;
             headers?: {
                 [key: string]: string;
             };
@@ -900,9 +932,14 @@ export interface components {
             label?: string;
             last_error?: string;
             live_children?: number;
-            /** @description a required child was cancelled or purged */
+            /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;
             namespace?: string;
+            /**
+             * Format: date-time
+             * @description the time from which no attempt starts
+             */
+            not_after?: string;
             not_before: string | null;
             object?: string;
             overdue: boolean;
@@ -952,7 +989,7 @@ export interface components {
             uncertain?: boolean;
         };
         /** @enum {string} */
-        ErrorCode: "bad_request" | "body_too_large" | "cancelled" | "child_lost" | "closed" | "corrupt" | "cross_origin" | "damaged" | "denied" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "invalid" | "invalid_name" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "lost" | "media_type" | "method" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
+        ErrorCode: "bad_request" | "body_too_large" | "cancelled" | "child_lost" | "closed" | "corrupt" | "cross_origin" | "damaged" | "denied" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "invalid" | "invalid_name" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "lost" | "media_type" | "method" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "queue_full" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
         ExtendIn: {
             /** @description the new length of the lease, counted from now, up to 24 hours */
             lease_ms: number;
@@ -1013,12 +1050,14 @@ export interface components {
             since?: string;
         };
         /** @enum {string} */
-        FindingCode: "unclaimed" | "paused" | "limited" | "unreadable" | "importing" | "overdue_leases" | "overdue_ticks" | "unhandled_kind" | "suspect_clock" | "low_space" | "stuck_lock" | "needs_recovery" | "too_few_replicas" | "unavailable" | "damaged_index";
+        FindingCode: "unclaimed" | "paused" | "limited" | "unreadable" | "queue_full" | "importing" | "overdue_leases" | "overdue_ticks" | "unhandled_kind" | "suspect_clock" | "low_space" | "stuck_lock" | "needs_recovery" | "too_few_replicas" | "unavailable" | "damaged_index";
         FlowIn: {
             /** @description messages to run before this one; a flow has at most 5,000 messages and 16 levels */
             children?: components["schemas"]["FlowIn"][];
             /** @description instead of not_before: the delay before delivery */
             delay_ms?: number;
+            /** @description such as a tenant; groups take turns, and each can be paused and limited */
+            group?: string;
             /** @description at most 32, with 4 KiB in total */
             headers?: {
                 [key: string]: string;
@@ -1031,6 +1070,8 @@ export interface components {
             key?: string;
             /** @description selects a handler */
             kind?: string;
+            /** @description instead of ttl_ms: the time from which no attempt starts */
+            not_after?: string | null;
             /** @description the earliest time to deliver it */
             not_before?: string | null;
             /** @description run the parent even if this child fails or is cancelled */
@@ -1043,6 +1084,8 @@ export interface components {
             queue?: string;
             /** @description how long to keep the outcome; default: the queue's setting */
             retention_ms?: number;
+            /** @description no attempt starts later than this long after the enqueue; the message then ends as expired */
+            ttl_ms?: number;
             /** @description any text that identifies the work; held while the message is live and for unique_for_ms after its ack */
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
@@ -1065,6 +1108,27 @@ export interface components {
                 [key: string]: number;
             };
         };
+        GroupStatus: {
+            /** @description it is at its concurrency or rate limit */
+            limited: boolean;
+            /**
+             * Format: date-time
+             * @description when the rate allows a claim; absent at the concurrency limit
+             */
+            limited_until?: string;
+            name: string;
+            paused: boolean;
+            /**
+             * Format: date-time
+             * @description when the pause ends by itself
+             */
+            paused_until?: string;
+            /** @description ready, scheduled and blocked */
+            pending: number;
+            processing: number;
+            /** @description pending and due, even if the group is paused or limited */
+            ready: number;
+        };
         GroupsOut: {
             /** @description as in /v1/status */
             confirmed: boolean;
@@ -1084,6 +1148,12 @@ export interface components {
         HistoryRange: "hour" | "day";
         /** @enum {string} */
         IfExists: "refuse" | "keep" | "replace";
+        ListGroupsOut: {
+            /** @description sorted by name */
+            groups: components["schemas"]["GroupStatus"][];
+            /** @description pass as after to continue; empty on the last page */
+            next: string;
+        };
         Listed: {
             attempts: number;
             /** @description why a pending message waits; not set in listings */
@@ -1109,6 +1179,7 @@ export interface components {
             failed_name?: string;
             fence?: number;
             generation: string;
+            group?: string;
             headers?: {
                 [key: string]: string;
             };
@@ -1121,9 +1192,14 @@ export interface components {
             label?: string;
             last_error?: string;
             live_children?: number;
-            /** @description a required child was cancelled or purged */
+            /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;
             namespace?: string;
+            /**
+             * Format: date-time
+             * @description the time from which no attempt starts
+             */
+            not_after?: string;
             not_before: string | null;
             object?: string;
             overdue: boolean;
@@ -1158,6 +1234,8 @@ export interface components {
         MessageIn: {
             /** @description instead of not_before: the delay before delivery */
             delay_ms?: number;
+            /** @description such as a tenant; groups take turns, and each can be paused and limited */
+            group?: string;
             /** @description at most 32, with 4 KiB in total */
             headers?: {
                 [key: string]: string;
@@ -1170,6 +1248,8 @@ export interface components {
             key?: string;
             /** @description selects a handler */
             kind?: string;
+            /** @description instead of ttl_ms: the time from which no attempt starts */
+            not_after?: string | null;
             /** @description the earliest time to deliver it */
             not_before?: string | null;
             /** @description any JSON value */
@@ -1178,6 +1258,8 @@ export interface components {
             priority?: number;
             /** @description how long to keep the outcome; default: the queue's setting */
             retention_ms?: number;
+            /** @description no attempt starts later than this long after the enqueue; the message then ends as expired */
+            ttl_ms?: number;
             /** @description any text that identifies the work; held while the message is live and for unique_for_ms after its ack */
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
@@ -1192,7 +1274,7 @@ export interface components {
             ended_at?: string;
             /** @description null if only its outcome is known, as after a purge */
             entry: components["schemas"]["Shown"] | null;
-            /** @description why it failed or was cancelled */
+            /** @description why it failed, expired or was cancelled */
             error?: string;
             failed_name?: string;
             generation: string;
@@ -1205,14 +1287,14 @@ export interface components {
             queue: string;
             /** @description the result from the ack, with white space between tokens removed */
             result?: unknown;
-            /** @description completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing */
+            /** @description completed, failed, cancelled, expired or unknown; while it is live: ready, scheduled, blocked or processing */
             state: components["schemas"]["State"];
         };
         Nothing: Record<string, never>;
         Outcome: {
             /** Format: date-time */
             ended_at?: string;
-            /** @description why it failed or was cancelled */
+            /** @description why it failed, expired or was cancelled */
             error?: string;
             failed_name?: string;
             generation: string;
@@ -1223,12 +1305,12 @@ export interface components {
             queue: string;
             /** @description the result from the ack, with white space between tokens removed */
             result?: unknown;
-            /** @description completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing */
+            /** @description completed, failed, cancelled, expired or unknown; while it is live: ready, scheduled, blocked or processing */
             state: components["schemas"]["State"];
         };
         OutcomeIn: {
             ended_at?: string | null;
-            /** @description why it failed or was cancelled */
+            /** @description why it failed, expired or was cancelled */
             error?: string;
             failed_name?: string;
             generation?: string;
@@ -1239,7 +1321,7 @@ export interface components {
             queue?: string;
             /** @description the result from the ack, with white space between tokens removed */
             result?: unknown;
-            /** @description completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing */
+            /** @description completed, failed, cancelled, expired or unknown; while it is live: ready, scheduled, blocked or processing */
             state?: components["schemas"]["State"];
         };
         Owner: {
@@ -1421,6 +1503,10 @@ export interface components {
         ReleaseIn: {
             /** @description the delay before the next attempt; default: 0 */
             delay_ms?: number;
+            /** @description with pause_ms: pause only this group, normally the message's own */
+            pause_group?: string;
+            /** @description also pause the message's queue for this long, in the same commit, as after HTTP 429 */
+            pause_ms?: number;
             /** @description the receipt from the claim */
             receipt: string;
             /** @description this worker has no handler for the message's kind, which the health report then names; also set a delay */
@@ -1429,6 +1515,8 @@ export interface components {
         ReleaseOut: {
             /** @description the message ended as cancelled instead */
             cancelled?: boolean;
+            /** @description the message ended as expired instead */
+            expired?: boolean;
         };
         ReprocessIn: {
             /** @description if set, the message must have this many attempts */
@@ -1465,7 +1553,7 @@ export interface components {
         /** @enum {string} */
         ReturnReason: "reaped" | "retried" | "released" | "unhandled" | "reprocessed";
         /** @enum {string} */
-        ReturnResult: "retried" | "reaped" | "failed" | "cancelled";
+        ReturnResult: "retried" | "reaped" | "failed" | "cancelled" | "expired";
         Returned: {
             /** @description the attempt that ended */
             attempt: number;
@@ -1480,7 +1568,7 @@ export interface components {
              */
             not_before?: string;
             queue: string;
-            /** @description retried or reaped if it is pending again; failed if it reached its limit; or cancelled */
+            /** @description retried or reaped if it is pending again; failed if it reached its limit; cancelled; or expired */
             result: components["schemas"]["ReturnResult"];
         };
         SelectIn: {
@@ -1537,6 +1625,10 @@ export interface components {
         };
         Settings: {
             concurrency: number;
+            group_concurrency: number;
+            group_per_ms: number;
+            group_rate: number;
+            max_pending: number;
             per_ms: number;
             rate: number;
             retention_ms: number;
@@ -1566,6 +1658,7 @@ export interface components {
             failed_name?: string;
             fence?: number;
             generation: string;
+            group?: string;
             headers?: {
                 [key: string]: string;
             };
@@ -1578,9 +1671,14 @@ export interface components {
             label?: string;
             last_error?: string;
             live_children?: number;
-            /** @description a required child was cancelled or purged */
+            /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;
             namespace?: string;
+            /**
+             * Format: date-time
+             * @description the time from which no attempt starts
+             */
+            not_after?: string;
             not_before: string | null;
             object?: string;
             overdue: boolean;
@@ -1609,9 +1707,9 @@ export interface components {
             uncounted_expiries?: number;
         };
         /** @enum {string} */
-        State: "ready" | "scheduled" | "blocked" | "processing" | "failed" | "completed" | "cancelled" | "unknown";
+        State: "ready" | "scheduled" | "blocked" | "processing" | "failed" | "completed" | "cancelled" | "expired" | "unknown";
         /** @enum {string} */
-        StateFilter: "ready" | "scheduled" | "blocked" | "processing" | "failed" | "completed" | "cancelled" | "finished";
+        StateFilter: "ready" | "scheduled" | "blocked" | "processing" | "failed" | "completed" | "cancelled" | "expired" | "finished";
         Stats: {
             /** @description batches in which those calls ran */
             batches: number;
@@ -1673,6 +1771,8 @@ export interface components {
             sleep_until?: string;
         };
         Template: {
+            /** @description such as a tenant; groups take turns, and each can be paused and limited */
+            group?: string;
             /** @description at most 32, with 4 KiB in total */
             headers?: {
                 [key: string]: string;
@@ -1689,8 +1789,12 @@ export interface components {
             priority?: number;
             /** @description how long to keep the outcome; default: the queue's setting */
             retention_ms?: number;
+            /** @description no attempt starts later than this long after the enqueue; the message then ends as expired */
+            ttl_ms?: number;
         };
         TemplateIn: {
+            /** @description such as a tenant; groups take turns, and each can be paused and limited */
+            group?: string;
             /** @description at most 32, with 4 KiB in total */
             headers?: {
                 [key: string]: string;
@@ -1707,6 +1811,8 @@ export interface components {
             priority?: number;
             /** @description how long to keep the outcome; default: the queue's setting */
             retention_ms?: number;
+            /** @description no attempt starts later than this long after the enqueue; the message then ends as expired */
+            ttl_ms?: number;
         };
         WaitOutcomeIn: {
             /** @description default: the newest generation; for cancel and run-now, all live ones */
@@ -2226,6 +2332,41 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["FindOut"];
+                };
+            };
+            /** @description an error, with a stable code */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
+    groups: {
+        parameters: {
+            query: {
+                queue: string;
+                /** @description the previous page's next */
+                after?: string;
+                /** @description 1 to 1,000; default: 100 */
+                limit?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description success */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListGroupsOut"];
                 };
             };
             /** @description an error, with a stable code */

@@ -37,6 +37,28 @@ export class Snooze extends Error {
   }
 }
 
+export abstract class Pause extends Error {
+  readonly ms: number;
+
+  constructor(ms: number) {
+    super(`for ${ms} ms`);
+    this.ms = ms > 0 ? delay(ms) : 1000; // a missing Retry-After must not cause a busy loop
+  }
+}
+
+/**
+ * Returns the message without counting a failure and, in the same commit, pauses
+ * its queue for all workers. Unless ms is positive, the pause lasts one second.
+ */
+export class PauseQueue extends Pause {
+  override readonly name = "PauseQueue";
+}
+
+/** Like PauseQueue, but pauses only the message's group, if it has one. */
+export class PauseGroup extends Pause {
+  override readonly name = "PauseGroup";
+}
+
 /** The reason of a job's signal. */
 export class Interrupted extends Error {
   override readonly name = "Interrupted";

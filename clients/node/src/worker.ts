@@ -153,6 +153,12 @@ export class Worker implements Host {
       attempt.interrupt("stopping");
       handler = (job) => job.signal.throwIfAborted();
     }
+    for (const other of this.#running.keys()) {
+      // Honour a pause that is not committed yet. Repeating it in this message's
+      // release keeps the message from being claimed again first.
+      const { error, group } = other.pause ?? {};
+      if (error && (!group || group === delivery.group)) handler = () => Promise.reject(error);
+    }
     const done = attempt.run(handler).finally(() => {
       this.#running.delete(attempt);
       this.#wake.abort();

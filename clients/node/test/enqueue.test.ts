@@ -90,6 +90,19 @@ serverTest("enqueueAndWait reports a failure, and throws if the outcome is delet
   });
 });
 
+serverTest("enqueueAndWait reports an expiry, even without a worker", async (f) => {
+  for (const limit of [{ ttl_ms: 100 }, { not_after: new Date("2020-01-01") }]) {
+    assert.equal((await f.client.enqueueAndWait("q", { ...limit, payload: 1 })).state, "expired");
+  }
+});
+
+serverTest("a full queue refuses a new message, but not the repeat of its last one", async (f) => {
+  await f.client.post("configure", { queue: "q", max_pending: 1 });
+  const client = await losingFirstReply(f);
+  await client.enqueue("q", { payload: 1 });
+  await assert.rejects(client.enqueue("q", { payload: 2 }), { code: "queue_full", uncertain: false });
+});
+
 serverTest("more waits than the server has connections all end", async (f) => {
   const numbers = [...Array(300).keys()];
   const outcomes = Promise.all(numbers.map((n) => f.client.enqueueAndWait("q", { payload: n })));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-import { Client, type Interrupted, type Job, RetryAfter, Snooze } from "holdfast-client";
+import { Client, type Interrupted, type Job, PauseGroup, PauseQueue, RetryAfter, Snooze } from "holdfast-client";
 
 import { type Fixture, gate, interruption, serverTest } from "./fixture.js";
 
@@ -40,6 +40,53 @@ serverTest("a worker claims no more than its concurrency, and renews its leases"
   assert.equal((await f.status()).ready, 2);
   finish.open();
   await f.until(async () => (await f.status()).counters.completed === 5);
+});
+
+serverTest("PauseGroup holds back one group, and counts no failure", async (f) => {
+  for (const group of ["banned", "banned", "other"]) await f.client.enqueue("q", { group, payload: 1 });
+  const calls: unknown[] = [];
+  f.work((job) => {
+    if (calls.push([job.group, job.failures]) === 1) throw new PauseGroup(3_600_000);
+  });
+  await f.client.enqueueAndWait("q", { group: "other", payload: 1 });
+  assert.deepEqual(calls, [["banned", 0], ["other", 0], ["other", 0]]);
+
+  await f.client.post("resume", { queue: "q", group: "banned" });
+  await f.until(async () => (await f.status()).complete);
+  assert.deepEqual(calls.slice(3), [["banned", 0], ["banned", 0]]);
+});
+
+serverTest("after PauseQueue, not even a message that was already claimed starts", async (f) => {
+  await f.client.enqueue("q", { payload: 1 });
+  const secondClaimed = gate();
+  const paused = gate();
+  const secondReleased = gate();
+  let claims = 0;
+  let releases = 0;
+  const client = await f.proxied(async (route) => {
+    if (route === "claim" && ++claims === 2) {
+      secondClaimed.open();
+      await paused.opened;
+    } else if (route === "release" && ++releases === 1) {
+      paused.open();
+      await secondReleased.opened;
+    } else if (route === "release") {
+      secondReleased.open();
+    }
+  });
+  let calls = 0;
+  const handler = async () => {
+    calls++;
+    await secondClaimed.opened;
+    throw new PauseQueue(3_600_000);
+  };
+  f.work(handler, { concurrency: 2 }, client);
+  await f.until(() => calls === 1);
+  await f.client.enqueue("q", { payload: 2 });
+
+  await secondReleased.opened;
+  const status = await f.status();
+  assert.deepEqual([calls, status.paused, status.pending], [1, true, 2]);
 });
 
 serverTest("a busy worker still fires schedules", async (f) => {
