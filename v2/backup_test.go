@@ -46,6 +46,7 @@ func backupFixture(t *testing.T, o *holdfast.Options) (s *holdfast.Store, dir st
 	mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: fmt.Appendf(nil, `"%s"`, strings.Repeat("x", 2*disk.SmallPayload)), Key: "k"})
 	mustEnqueue(t, s, "later", queue.Message{ID: "scheduled", Payload: []byte(`1`), NotBefore: clock.Wall.Add(time.Hour)})
 	for i, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 12, Lease: time.Hour, Label: "w"}) {
+		mustDo(t, s.SaveCheckpoint(ctx, d.Receipt, fmt.Append(nil, i)))
 		switch i % 4 {
 		case 0:
 			_, err := s.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "broken"})
@@ -76,7 +77,7 @@ func contents(t testing.TB, s *holdfast.Store) []string {
 	lines, err := storetest.DumpNotes(s)
 	mustDo(t, err)
 	line := func(e queue.Entry) {
-		lines = append(lines, fmt.Sprintf("%s/%s %s %d %q %s %s", e.Queue, e.ID, e.Generation, e.Seq, e.FailedName, e.EnqueuedAt, e.Payload))
+		lines = append(lines, fmt.Sprintf("%s/%s %s %d %q %s %s %s", e.Queue, e.ID, e.Generation, e.Seq, e.FailedName, e.EnqueuedAt, e.Payload, e.Checkpoint))
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{})
 	mustDo(t, err)

@@ -13,9 +13,11 @@ import (
 
 // attempt runs a handler in a new goroutine and calls done exactly once, even
 // if the handler or a method of its error panics or calls runtime.Goexit. The
-// caller has bound d.
-func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolicy, done func(verdict)) {
+// caller has bound d. save makes a checkpoint durable.
+func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolicy, save func([]byte) error, done func(verdict)) {
 	failures := d.Failures
+	steps := &journal{receipt: d.Receipt, checkpoint: d.Checkpoint, save: save}
+	ctx = context.WithValue(ctx, journalKey{}, steps)
 	go func() {
 		var v verdict
 		decided := false
@@ -33,8 +35,11 @@ func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolic
 				v = verdictForPanic(&PanicError{Value: value, Goexit: value == nil, Stack: callStack()}, p, failures)
 			}
 		}()
-		err := run(ctx, d)
+		checkpoint, err := steps.end(run(ctx, d))
 		v = verdictFor(ctx, err, &d, p)
+		if v.sleeps {
+			v.checkpoint = checkpoint
+		}
 		decided = true
 	}()
 }

@@ -25,6 +25,9 @@ type RetryPolicy struct {
 	// the worker one expiry, so a message runs alone after its second, and always
 	// on the attempt that would fail it. With 1 there is no such attempt, and a
 	// crash fails them all. Zero: 10.
+	//
+	// Both counts start again whenever the message's checkpoint changes, as it does
+	// with each [Step]. At 100 times MaxExpiries in total, it fails all the same.
 	MaxExpiries uint64
 }
 

@@ -9,17 +9,22 @@ import (
 
 // A batch is one Update: settlements, each with its follow-ups, then claims.
 type batch struct {
-	ready   []*job
-	first   []int // index in changes of each ready message's settlement
-	shares  []share
-	claims  int // the index of the first claim
-	changes []queue.Change
+	ready      []*job
+	first      []int // index in changes of each ready message's first change
+	settlement []int // and of its settlement
+	shares     []share
+	claims     int // the index of the first claim
+	changes    []queue.Change
 }
 
 func (w *worker) batch(ready []*job, shares []share) *batch {
 	b := &batch{ready: ready, shares: shares}
 	for _, m := range ready {
 		b.first = append(b.first, len(b.changes))
+		if c := m.verdict.checkpoint; c != nil { // while the receipt is valid
+			b.changes = append(b.changes, queue.CheckpointChange{Receipt: m.d.Receipt, Checkpoint: c})
+		}
+		b.settlement = append(b.settlement, len(b.changes))
 		// Put the settlement first. If an uncertain commit succeeded, repeating
 		// it then reports a lost claim instead of a duplicate follow-up.
 		b.changes = append(b.changes, m.verdict.change(m.d.Receipt, m.delay))
@@ -45,7 +50,7 @@ func (w *worker) batchCommitted(b *batch, outcomes []queue.Applied, began mark) 
 		w.timings.committed(w.now.Sub(began.at))
 	}
 	for i, m := range b.ready {
-		w.settled(m, outcomes[b.first[i]].Returned)
+		w.settled(m, outcomes[b.settlement[i]].Returned)
 	}
 	if len(b.shares) == 0 {
 		return
@@ -106,9 +111,9 @@ func (b *batch) refuse(w *worker, at int, err error) {
 	for b.first[i] > at {
 		i--
 	}
-	if at == b.first[i] {
+	if at <= b.settlement[i] {
 		w.refuse(b.ready[i], err)
 		return
 	}
-	w.refuseFollowUp(b.ready[i], at-b.first[i]-1, err)
+	w.refuseFollowUp(b.ready[i], at-b.settlement[i]-1, err)
 }

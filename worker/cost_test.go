@@ -47,7 +47,7 @@ func TestAllocationsForEachMessage(t *testing.T) {
 	const messages = 6400
 	for _, c := range []struct {
 		slots, most int
-	}{{1, 36}, {64, 32}} {
+	}{{1, 39}, {64, 32}} {
 		ctx, cancel := context.WithCancel(t.Context())
 		acked := 0
 		var before, after runtime.MemStats

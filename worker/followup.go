@@ -40,7 +40,7 @@ func descendants(f queue.Flow) int {
 	return n
 }
 
-// full handles an ack whose follow-ups or result do not fit. Only this
+// full handles a settlement whose added data does not fit. Only this
 // message waits, because settling others may free space. The wait is limited,
 // because freeing space may also need its slot.
 func (w *worker) full(m *job, err error) {

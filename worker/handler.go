@@ -34,6 +34,8 @@ import (
 // then queue.ErrLost, [ErrCancelled], [ErrTimeout] or [ErrDraining]. The handler
 // may keep m after it returns, but must leave settling to the worker.
 //
+// A long handler can resume where it was interrupted; see [Step] and [Sleep].
+//
 // # Follow-ups
 //
 // With m.OnAck, a handler may attach up to 8,999 changes: the results of a typed
@@ -85,7 +87,7 @@ func severity(a directive) int {
 		return -1
 	case pause:
 		return -2
-	case snooze:
+	case snooze, sleeping:
 		return -3
 	case discard:
 		return -4

@@ -89,7 +89,8 @@ func (w *worker) checkedIdle(ready bool, err error) {
 
 // noteSnooze records a handler's verdict for snoozeAgain.
 func (w *worker) noteSnooze(m *job, v verdict) {
-	if w.untilIdle != nil && (v.action == ActionSnooze || v.action == ActionPause) {
+	// A sleep does not repeat.
+	if w.untilIdle != nil && !v.sleeps && (v.action == ActionSnooze || v.action == ActionPause) {
 		w.untilIdle.snoozed[m.d.Receipt.Ref()] = true
 	}
 }

@@ -24,6 +24,8 @@ type job struct {
 	held    bool // it is a suspect whose handler waits for the other jobs
 	alone   bool // its handler was started as a suspect
 
+	advanced atomic.Bool // a step of this attempt has been saved
+
 	cancelling bool // the store has reported that the message is cancelled
 	watched    bool // it has been passed to WaitCancelled
 
@@ -61,9 +63,11 @@ func (w *worker) start(m *job) {
 	run := m.source.run
 	d := m.d
 	m.d.Payload = nil // the handler owns it now
+	m.d.Checkpoint = nil
+	save := func(checkpoint []byte) error { return w.saveCheckpoint(ctx, m, d.Receipt, checkpoint) }
 	children := func(ctx context.Context) ([]queue.Outcome, error) { return w.store.Children(ctx, d.Receipt.Ref()) }
 	attach.Bind(&d, children, func(p []byte) { w.setProgress(m, p) })
-	attempt(ctx, run, d, m.source.o.Retry, func(v verdict) {
+	attempt(ctx, run, d, m.source.o.Retry, save, func(v verdict) {
 		cancel(nil)
 		w.results <- result{m, v} // never blocks: the buffer has one entry per slot
 	})

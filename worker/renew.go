@@ -42,10 +42,14 @@ const progressEvery = time.Second
 // setProgress is called by handlers.
 func (w *worker) setProgress(m *job, progress []byte) {
 	if m.progress.Swap(&progress) == nil {
-		select {
-		case w.progressed <- struct{}{}:
-		default:
-		}
+		w.wakeForProgress()
+	}
+}
+
+func (w *worker) wakeForProgress() {
+	select {
+	case w.progressed <- struct{}{}:
+	default:
 	}
 }
 

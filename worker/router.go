@@ -57,6 +57,7 @@ func (r *Router) Dispatch(ctx context.Context, m *queue.Received[json.RawMessage
 //
 // Returning nil acks the message, even if next was not called or has failed.
 // The follow-ups of a failed call to next are dropped, so it may be repeated.
+// The next call skips the steps that have finished.
 // [ActionFor] classifies the error from next.
 type Middleware func(next Handler[json.RawMessage]) Handler[json.RawMessage]
 
@@ -77,15 +78,21 @@ func wrap(run rawHandler, middleware []Middleware) (rawHandler, error) {
 }
 
 // droppingOnError removes the follow-ups that h attached if it does not succeed,
-// so that a middleware which runs it again does not commit them twice.
+// so that a middleware which runs it again does not commit them twice. It also
+// frees the names of its steps.
 func droppingOnError(h Handler[json.RawMessage]) Handler[json.RawMessage] {
 	return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
 		attached := attach.Of(m)
 		before := attached.Len()
+		rewind := func() {}
+		if steps, ok := ctx.Value(journalKey{}).(*journal); ok {
+			rewind = steps.mark()
+		}
 		succeeded := false
 		defer func() { // also after a panic, which the middleware may recover
 			if !succeeded {
 				attached.Truncate(before)
+				rewind()
 			}
 		}()
 		err := h(ctx, m)

@@ -18,6 +18,9 @@ func fitting(ready []*job) []*job {
 	bytes := 0
 	for i, m := range ready {
 		changes += 1 + countFollowUps(m.verdict.followUps)
+		if m.verdict.checkpoint != nil {
+			changes++
+		}
 		bytes += m.verdict.size()
 		fits := changes <= rules.MaxUpdate-rules.MaxConcurrency && bytes <= maxBatchBytes
 		if i > 0 && (!fits || m.separate || ready[0].separate) {
@@ -65,12 +68,15 @@ func refusedAs(err, target error) bool {
 	return errors.Is(err, target) && !errors.Is(err, queue.ErrUncertain)
 }
 
-// addsData reports whether the settlement stores follow-ups or a result.
-func (v verdict) addsData() bool { return len(v.followUps) > 0 || len(v.result) > 0 }
+// addsData reports whether the settlement stores follow-ups, a result or a
+// checkpoint.
+func (v verdict) addsData() bool {
+	return len(v.followUps) > 0 || len(v.result) > 0 || len(v.checkpoint) > 0
+}
 
-// size returns about how many bytes the follow-ups and the result have.
+// size returns about how many bytes the settlement stores.
 func (v verdict) size() int {
-	n := len(v.result)
+	n := len(v.result) + len(v.checkpoint)
 	for _, c := range v.followUps {
 		switch c := c.(type) {
 		case queue.EnqueueChange:

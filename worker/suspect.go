@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -17,6 +18,9 @@ import (
 // the suspect's next expiry would fail it. Such a last attempt is not held beside
 // a handler. It is released, and claimed again when the worker is idle. Claims
 // then stop until it returns.
+//
+// Only the expiries since the checkpoint last changed count. A message that saves
+// a step is no longer a suspect.
 
 // suspectExpiries is the number of expiries that makes a message a suspect. One
 // is usual after any crash, and should not slow down the restart.
@@ -46,15 +50,28 @@ type isolation struct {
 
 // lastAttempt reports whether a message that was reaped before fails at its
 // next expiry.
-func (s *source) lastAttempt(expiries uint64) bool {
-	return expiries > 0 && expiries+1 >= s.o.Retry.MaxExpiries
+func (s *source) lastAttempt(expiries, uncounted uint64) bool {
+	return expiries > 0 && rules.TooManyExpiries(expiries+1, uncounted, s.o.Retry.MaxExpiries)
 }
 
-func (s *source) suspects(expiries uint64) bool {
-	return expiries >= suspectExpiries || s.lastAttempt(expiries)
+func (s *source) suspects(expiries, uncounted uint64) bool {
+	return expiries-uncounted >= suspectExpiries || s.lastAttempt(expiries, uncounted)
 }
 
-func (m *job) lastAttempt() bool { return m.source.lastAttempt(m.d.Expiries) }
+func (m *job) lastAttempt() bool {
+	if m.advanced.Load() {
+		return m.source.lastAttempt(m.d.Expiries, m.d.Expiries)
+	}
+	return m.source.lastAttempt(m.d.Expiries, m.d.UncountedExpiries)
+}
+
+// noteAdvance is called by a handler that has saved a step. The loop may be
+// waiting for that to claim again.
+func (w *worker) noteAdvance(m *job) {
+	if !m.advanced.Swap(true) {
+		w.wakeForProgress()
+	}
+}
 
 // active reports whether a crash or a claim has to consider m. A stuck handler
 // may never return.
@@ -71,7 +88,7 @@ func (w *worker) busy() bool {
 }
 
 func (w *worker) isSuspect(m *job) bool {
-	if !m.source.suspects(m.d.Expiries) {
+	if !m.source.suspects(m.d.Expiries, m.d.UncountedExpiries) {
 		return false
 	}
 	return m.lastAttempt() || w.isolation.survivors[m.d.Receipt.Ref()] != m.d.Expiries
@@ -151,7 +168,7 @@ func (w *worker) emitSuspect(kind EventKind, m *job) {
 func (w *worker) isolating(settling []*job) bool {
 	for _, m := range w.jobs {
 		forbids := m.held || !w.due(w.isolation.pauseUntil)
-		if m.alone && (m.lastAttempt() || !w.due(m.started.Add(m.source.o.Lease))) {
+		if m.alone && (m.lastAttempt() || !m.advanced.Load() && !w.due(m.started.Add(m.source.o.Lease))) {
 			forbids = true
 		}
 		if forbids && m.active() && !slices.Contains(settling, m) {
@@ -175,7 +192,7 @@ func singly(shares []share) []share {
 // expectSuspects notes a suspect that the worker has reaped.
 func (w *worker) expectSuspects(r queue.Returned) {
 	for _, s := range w.sources {
-		if s.name == r.Queue && s.suspects(r.Expiries) {
+		if s.name == r.Queue && s.suspects(r.Expiries, r.UncountedExpiries) {
 			s.expectSuspect = true
 		}
 	}

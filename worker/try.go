@@ -18,6 +18,9 @@ type TryOptions struct {
 	// Zero fields get realistic defaults: "try" for the names in the receipt,
 	// Failures+Expiries+1 for the attempt, the attempt for the fence, now for
 	// EnqueuedAt, and now + [queue.DefaultLease] for Deadline.
+	//
+	// To simulate a later attempt of a handler with steps, set its Checkpoint to
+	// Result.Checkpoint.
 	Delivery queue.Delivery
 
 	// Children is what the handler gets from ChildOutcomes.
@@ -39,6 +42,10 @@ type Result struct {
 
 	Value    []byte // the JSON result for ActionAck, if any
 	Progress []byte // the JSON progress last reported, if any
+
+	// Checkpoint is what the next attempt would get. It records the finished
+	// steps, and a sleep if that is the reason for ActionSnooze.
+	Checkpoint []byte
 
 	// Changes are the follow-ups for ActionAck, or the queue.PauseChange for
 	// ActionPause. A real store might refuse them.
@@ -90,15 +97,24 @@ func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result
 		func(p []byte) { progress.Store(&p) },
 	)
 	verdicts := make(chan verdict, 1)
-	attempt(ctx, run, d, checked.Retry, func(v verdict) { verdicts <- v })
+	var checkpoint atomic.Pointer[[]byte]
+	checkpoint.Store(&o.Delivery.Checkpoint)
+	save := func(c []byte) error {
+		checkpoint.Store(&c)
+		return nil
+	}
+	attempt(ctx, run, d, checked.Retry, save, func(v verdict) { verdicts <- v })
 	v := <-verdicts
+	if v.checkpoint != nil {
+		checkpoint.Store(&v.checkpoint)
+	}
 	if v.action == ActionFail { // the final retry has an unused delay
 		v.least = 0
 		v.most = 0
 	}
 	return Result{
 		Action: v.action, DelayMin: v.least, DelayMax: v.most, Value: v.result, Progress: *progress.Load(),
-		Cause: v.cause, Changes: v.followUps, Err: v.err, Panicked: v.panicked,
+		Cause: v.cause, Changes: v.followUps, Err: v.err, Panicked: v.panicked, Checkpoint: *checkpoint.Load(),
 	}
 }
 

@@ -41,6 +41,8 @@ type verdict struct {
 	followUps   []queue.Change // committed with the settlement
 	pausesGroup bool           // for ActionPause
 	result      []byte         // committed with the ack
+	sleeps      bool           // the snooze comes from Sleep
+	checkpoint  []byte         // records that sleep, in the same commit
 }
 
 // verdictFor converts a handler's result to a verdict. It calls methods of err,

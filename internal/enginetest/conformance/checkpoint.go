@@ -18,6 +18,7 @@ var checkpointCases = []testCase{
 	{"saved after a reap", checkpointAfterReap},
 	{"reprocess", checkpointReprocess},
 	{"belongs to one generation", checkpointGeneration},
+	{"is retained with a finished message", checkpointRetained},
 	{"counts towards MaxBytes", checkpointMaxBytes},
 }
 
@@ -166,4 +167,16 @@ func checkpointMaxBytes(s *fixture) {
 	s.puts(mail, "a", "b")
 	s.interrupt(strings.Repeat("1", 100), 0)
 	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{Max: 2, MaxBytes: 100})), "a")
+}
+
+func checkpointRetained(s *fixture) {
+	s.put(mail, "a", func(m *queue.Message) { m.Retention = minute })
+	r := s.take(mail, "a").Receipt
+	s.saveCheckpoint(r, "1")
+	s.ack(r)
+	e, err := s.Store.ShowFinished(s.ctx, r.Ref())
+	s.must(err)
+	equal(s, "checkpoint", string(e.Checkpoint), "1")
+	s.Advance(minute)
+	s.reap(queue.ReapOptions{}) // the engine's final check finds a checkpoint that is left behind
 }

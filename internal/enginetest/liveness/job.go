@@ -24,6 +24,8 @@ type job struct {
 	snooze    time.Duration // returned by the first attempt
 	broken    bool          // the next attempt fails the message
 	crashes   int           // attempts that kill their process
+	steps     int           // it takes one in each attempt that crashes, and the rest in the last
+	saved     int           // steps that were reported durable
 	followUp  *job
 	oversized bool // followUp does not fit in any call
 
@@ -108,6 +110,7 @@ func (s *sim) attempt(ctx context.Context, p *process, m *queue.Received[json.Ra
 		}
 		p.proceed()
 	})
+	stepErr := s.takeSteps(ctx, p, j)
 	p.running--
 	j.running--
 	j.excuseUntil(time.Now())
@@ -117,6 +120,12 @@ func (s *sim) attempt(ctx context.Context, p *process, m *queue.Received[json.Ra
 		return queue.ErrClosed
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case stepErr != nil:
+		j.mayFail = j.mayFail || m.Failures+1 >= s.retry.MaxFailures
+		return stepErr
+	case j.crashes > 0 && j.steps > 0:
+		s.crash(p, j, 0) // it has just saved a step
+		return queue.ErrClosed
 	case j.crashes > 0:
 		s.crash(p, j, m.Expiries)
 		return queue.ErrClosed
@@ -129,9 +138,42 @@ func (s *sim) attempt(ctx context.Context, p *process, m *queue.Received[json.Ra
 	case j.snooze > 0:
 		delay := j.snooze
 		j.snooze = 0
+		if j.steps > 0 {
+			return worker.Sleep(ctx, "sleep", delay)
+		}
 		return worker.Snooze(delay)
 	case j.followUp != nil:
 		m.OnAck(queue.EnqueueChange{Queue: j.followUp.queue, Message: j.followUp.message})
+	}
+	return nil
+}
+
+// takeSteps runs the steps of j. If j is going to crash, it stops after the first
+// one that it has to run.
+func (s *sim) takeSteps(ctx context.Context, p *process, j *job) (err error) {
+	for i := range j.steps {
+		ran := false
+		durable := i < j.saved
+		s.unlocked(func() {
+			_, err = worker.Step(ctx, fmt.Sprint("step", i), func(context.Context) (bool, error) {
+				ran = true
+				return true, nil
+			})
+		})
+		if err != nil {
+			return err
+		}
+		// The save has succeeded, so this attempt was still the latest.
+		if ran && durable {
+			s.violate(ruleRepeated, j.name, "%s ran step %d again after it was saved", p.name, i)
+		}
+		j.saved = max(j.saved, i+1)
+		if ran && j.crashes > 0 {
+			return nil
+		}
+	}
+	if j.steps > 0 {
+		j.crashes = 0 // other faults have used up its steps
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ type ledger struct {
 }
 
 // activity counts the work that explains commits and log lines.
-type activity struct{ attempts, renewals, crashes int }
+type activity struct{ attempts, renewals, saves, crashes int }
 
 // An entry is the ledger's record of one job.
 type entry struct {
@@ -129,7 +129,7 @@ func (s *sim) claimed(p *process, d queue.Delivery, at reading) {
 	case last != nil && !last.settled && last.process.alive() && !s.leasesAtRiskSince(last.at):
 		s.violate(ruleRepeated, j.name, "%s still has attempt %d", last.process.name, last.attempt)
 	}
-	j.claim = &claim{process: p, attempt: d.Attempt(), suspect: d.Expiries > 1, at: time.Now()}
+	j.claim = &claim{process: p, attempt: d.Attempt(), suspect: d.Expiries-d.UncountedExpiries > 1, at: time.Now()}
 	j.maybeAcked = false
 	j.behind = nil
 	s.owe(j)

@@ -36,6 +36,7 @@ func TestDetectsFaults(t *testing.T) {
 		{dropsMessages, ruleRuns, "gone without an ack"},
 		{keepsCancelled, ruleRuns, "although it is cancelled"},
 		{forgetsAcks, ruleRepeated, "after its ack"},
+		{forgetsCheckpoints, ruleRepeated, "again after it was saved"},
 		{shortensLeases, ruleRepeated, "still has attempt"},
 		{repeatsFlows, ruleRepeated, "children run twice"},
 		{ignoresLostChildren, ruleParent, "has not completed"},
@@ -72,6 +73,7 @@ const (
 	failsAtFirstExpiry    bug = "fails at the first expiry"
 	dropsMessages         bug = "drops messages"
 	keepsCancelled        bug = "keeps a cancelled message"
+	forgetsCheckpoints    bug = "forgets checkpoints"
 	forgetsAcks           bug = "forgets acks"
 	shortensLeases        bug = "shortens leases"
 	repeatsFlows          bug = "repeats flows"
@@ -114,6 +116,13 @@ func (m mutant) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned
 		m.heartbeat(ctx)
 	}
 	return m.Store.Reap(ctx, o)
+}
+
+func (m mutant) SaveCheckpoint(ctx context.Context, r queue.Receipt, checkpoint []byte) error {
+	if m.bug == forgetsCheckpoints {
+		return nil
+	}
+	return m.Store.SaveCheckpoint(ctx, r, checkpoint)
 }
 
 func (m mutant) WaitDue(ctx context.Context, queues ...string) error {

@@ -80,6 +80,7 @@ func (p *producer) enqueueFlaky() {
 	j.errors = p.r.Uint64N(p.retry.MaxFailures)
 	j.snooze = pick(p.r, 0, 2*time.Second, time.Minute)
 	j.broken = p.r.chance(0.1)
+	j.steps = pick(p.r, 0, 3)
 	p.enqueue(j)
 }
 
@@ -113,11 +114,16 @@ func (p *producer) enqueueWithFollowUps() {
 	p.enqueueBatch(batch)
 }
 
-// enqueueCrashing enqueues a job that kills its first worker.
+// enqueueCrashing enqueues a job that kills its first worker, or one after each
+// of its steps.
 func (p *producer) enqueueCrashing() {
 	if p.injecting {
 		j := p.job()
 		j.crashes = 1
+		if p.r.chance(0.2) { // more often than a job without steps may
+			j.crashes = int(p.retry.MaxExpiries) + 1
+			j.steps = j.crashes
+		}
 		p.enqueue(j)
 	}
 }

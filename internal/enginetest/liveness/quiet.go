@@ -73,7 +73,7 @@ func (s *sim) checkQuiet(d time.Duration) {
 // in the quiet time d that has just passed.
 func (s *sim) allowance(d time.Duration) (commits, lines int) {
 	times := func(every time.Duration) int { return int(d/every) + 1 }
-	commits = idleCommits + commitsPerAttempt*s.attempts + s.renewals + commitsPerCrash*s.crashes
+	commits = idleCommits + commitsPerAttempt*s.attempts + s.renewals + s.saves + commitsPerCrash*s.crashes
 	lines = idleLines + linesPerAttempt*s.attempts + linesPerCrash*s.crashes
 	for _, c := range s.schedules {
 		commits += times(c.period)

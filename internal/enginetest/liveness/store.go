@@ -29,6 +29,7 @@ const (
 	methodWaitCancelled
 	methodCollect
 	methodWaitGarbage
+	methodSave
 )
 
 func (w *workerStore) call(method uint64, f func() error) error {
@@ -71,6 +72,13 @@ func (w *workerStore) Update(ctx context.Context, changes ...queue.Change) (appl
 		return err
 	})
 	return applied, err
+}
+
+func (w *workerStore) SaveCheckpoint(ctx context.Context, r queue.Receipt, checkpoint []byte) error {
+	return w.call(methodSave, func() error {
+		w.sim.locked(func() { w.sim.saves++ })
+		return w.Store.SaveCheckpoint(ctx, r, checkpoint)
+	})
 }
 
 func payloadBytes(changes []queue.Change) (size int) {

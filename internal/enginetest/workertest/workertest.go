@@ -33,6 +33,7 @@ func Run(t *testing.T, open func(*testing.T) conformance.Engine) {
 	for name, test := range map[string]func(*testing.T, conformance.Engine){
 		"CrashingMessage": crashingMessage,
 		"LargeFollowUps":  largeFollowUps,
+		"Steps":           stepsResume,
 		"UnknownKind":     unknownKind,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -93,7 +93,7 @@ func TestSubprocessesInAndroidSandbox(t *testing.T) {
 		for _, id := range []string{"a", "b"} {
 			p.must(nil, "--dir", dir, "enqueue", "mail", "1", "--id", id)
 		}
-		out, _ := p.must(env, "--dir", dir, "work", "mail", "--until-complete", "--", "do", "version")
+		out, _ := p.must(env, "--dir", dir, "work", "mail", "--until-complete", "--", "do", "step", "only", "--", "do", "version")
 		if got := strings.Count(out, "holdfast "); got != 2 {
 			t.Errorf("the command ran %d times, want 2: %q", got, out)
 		}

@@ -38,7 +38,7 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		}
 	}
 	group("Send and process messages",
-		enqueue.Command, work.Command, status.WaitCommand, enqueue.PeriodicCommand,
+		enqueue.Command, work.Command, work.StepCommand, status.WaitCommand, enqueue.PeriodicCommand,
 		outcome.CancelCommand, outcome.RunNowCommand)
 	group("Inspect queues",
 		status.Command, status.HealthCommand, serve.Command, serve.LoginCommand, top.Command,
@@ -48,7 +48,8 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		deadletter.FailedCommand, deadletter.ReprocessCommand)
 	group("Process messages by hand",
 		consume.ClaimCommand, consume.LoadCommand, consume.AckCommand, consume.RetryCommand,
-		consume.ReleaseCommand, consume.FailCommand, consume.ExtendCommand, consume.ReapCommand)
+		consume.ReleaseCommand, consume.FailCommand, consume.ExtendCommand, consume.CheckpointCommand,
+		consume.ReapCommand)
 	group("Manage queues",
 		admin.SetCommand, queues.PauseCommand, queues.ResumeCommand, queues.ClearCommand,
 		queues.DeleteQueueCommand, queues.CursorCommand)

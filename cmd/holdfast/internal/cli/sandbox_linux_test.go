@@ -71,6 +71,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	run("", 0, "release", receipt("b"))
 	run("", 0, "retry", "--delay=0s", receipt("b"), "--error", "later")
 	run("", 0, "extend", receipt("b"), "--lease", "none")
+	run("", 0, "checkpoint", receipt("b"), "1")
 	run("", 1, "reap", "mail")
 	run("", 0, "fail", receipt("b"), "--cause", "no")
 	run("", 0, "reprocess", "b")
@@ -131,7 +132,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	var out, errs bytes.Buffer
 	for _, c := range newRoot(session.New(strings.NewReader(""), &out, &errs)).Commands() {
 		switch name := c.Name(); {
-		case !c.IsAvailableCommand(), name == "demo", name == "work", name == "help": // demo and work start processes
+		case !c.IsAvailableCommand(), name == "demo", name == "work", name == "step", name == "help": // the first three start processes
 		case name == "serve", name == "login": // see serveAsProcess
 		case !seen[name]:
 			t.Errorf("%s was not run under the filter", name)

@@ -164,7 +164,7 @@ CREATE TABLE holdfast_failed (
 
 CREATE INDEX holdfast_failed_by_queue ON holdfast_failed (queue, namespace, name);
 
-CREATE TABLE holdfast_payloads ( -- separate, so that a claim does not rewrite the payload
+CREATE TABLE holdfast_payloads ( -- separate, so that a claim does not rewrite the payload or checkpoint
   payload_id INTEGER PRIMARY KEY,
   crc32      INTEGER NOT NULL,
   payload    TEXT NOT NULL

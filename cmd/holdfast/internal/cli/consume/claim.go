@@ -111,7 +111,7 @@ func printDelivery(sess *session.Session, d queue.Delivery, payload bool) {
 		} else {
 			sess.PrintField("lease", "attempt %d, until %s", r.Attempt, display.Time(d.Deadline))
 		}
-		sess.PrintFields(display.OptionalFields(queue.Entry{Kind: d.Kind, Headers: d.Headers, Children: d.Children}))
+		sess.PrintFields(display.OptionalFields(queue.Entry{Kind: d.Kind, Headers: d.Headers, Children: d.Children, Checkpoint: d.Checkpoint}))
 		if d.LastError != "" {
 			sess.PrintField("last error", "%s", d.LastError)
 		}

@@ -58,7 +58,7 @@ keys. Exits with 1 if there was no lease to end.`,
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&o.Limit, "limit", rules.DefaultReapLimit, "end at most `N` leases")
-	flags.Uint64Var(&o.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times")
+	flags.Uint64Var(&o.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times without a new checkpoint")
 	flags.StringArrayVar(&receipts, "receipt", nil, "end the lease of this `RECEIPT` now; may be repeated")
 	return cmd
 }

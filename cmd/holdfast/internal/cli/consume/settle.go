@@ -16,12 +16,12 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// SettledLine is the JSON output of ack, release, retry and fail.
+// SettledLine is the JSON output of ack, release, retry, fail and checkpoint.
 type SettledLine struct {
 	Receipt    string     `json:"receipt"`
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
-	Result     string     `json:"result"` // acked, released, retried, failed, cancelled or expired
+	Result     string     `json:"result"` // acked, released, retried, failed, cancelled, expired or saved
 	FailedName string     `json:"failed_name,omitempty"`
 	NotBefore  *time.Time `json:"not_before,omitempty"` // set by a delayed retry
 }

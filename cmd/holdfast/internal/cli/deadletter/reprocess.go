@@ -34,12 +34,15 @@ claimed and is not finished. In a flow, a parent that failed because of its
 children returns with the last of them. If a required child was cancelled or
 purged, the parent stays failed until you name it with --without-children.
 
+A message resumes from its checkpoint, unless you give --from-start.
+
 ` + selectionHelp,
 		Example: `  holdfast reprocess mail welcome-ann
   holdfast reprocess mail --match 'HTTP 429'
   holdfast reprocess --all`,
 	})
 	cmd.Flags().BoolVar(&b.withoutChildren, "without-children", false, "run a named parent although a required child was cancelled or purged")
+	cmd.Flags().BoolVar(&b.fromStart, "from-start", false, "delete checkpoints, so that every step runs again")
 	return cmd
 }
 
@@ -73,6 +76,7 @@ type bulk struct {
 
 	filterFlags
 	all, withoutChildren bool
+	fromStart            bool
 }
 
 func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
@@ -147,6 +151,9 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 }
 
 func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Target) (err error) {
+	for i := range targets {
+		targets[i].FromStart = b.fromStart
+	}
 	done := 0
 	gone := 0
 	parents := 0

@@ -45,10 +45,11 @@ func Command(sess *session.Session) *cobra.Command {
 	var keep bool
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Kill two workers and show that no message is lost",
+		Short: "Kill workers and show that no message is lost",
 		Long: `Enqueue sample messages, kill one worker while it handles a message and another
 while it commits, then recover and finish the queue. The workers' own logs show
-whether any message was lost, altered or completed twice.
+whether any message was lost, altered or completed twice. Then kill a long job
+twelve times, and show that it resumes.
 
 The demo takes a few seconds. It creates a temporary store under --dir, $TMPDIR
 or the current directory, and removes it afterwards.`,
@@ -139,6 +140,7 @@ type demoResult struct {
 	KilledInCommit  int     `json:"killed_in_commit"`  // the pid
 	Probes          int     `json:"probes"`            // probes until one hit a commit
 	Requeued        int     `json:"requeued"`          // messages of the dead workers
+	Upload          upload  `json:"upload"`
 	Faults          int     `json:"faults"`
 	Revision        uint64  `json:"revision"`
 	Seconds         float64 `json:"seconds"`
@@ -152,7 +154,7 @@ func (d *demo) run(ctx context.Context) error {
 	o.OnDeadOwner = holdfast.Stop // make recovery a visible step
 	return session.Use(ctx, d.sess.Engine.Create, d.sess.Dir, o, func(s session.FileStore) error {
 		d.s = s
-		for _, step := range []func(context.Context) error{d.fill, d.killInMessage, d.killInCommit, d.recover, d.lateAck, d.finish, d.verify} {
+		for _, step := range []func(context.Context) error{d.fill, d.killInMessage, d.killInCommit, d.recover, d.lateAck, d.finish, d.resume, d.verify} {
 			if err := step(ctx); err != nil {
 				return err
 			}
@@ -175,7 +177,7 @@ func (d *demo) fill(ctx context.Context) error {
 		return err
 	}
 	d.result.Messages = len(ms)
-	d.paragraph("", "This demo kills two worker processes with SIGKILL, then checks that no message was lost.")
+	d.paragraph("", "This demo kills worker processes with SIGKILL, then checks that no message was lost.")
 	d.heading("Fill a queue")
 	d.narrate("Enqueued %d chat messages in %s.", len(ms), d.sess.Dir)
 	return nil

@@ -8,11 +8,13 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
+	holdfast "example.com/holdfast/v2"
 )
 
 func TestDemo(t *testing.T) {
@@ -20,12 +22,28 @@ func TestDemo(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	r := clitest.Decode[demoResult](t, s.Must("demo", "--json"))
 	if !r.OK || r.Messages < 200 || r.Completed != uint64(r.Messages) || r.verdict != (verdict{}) || r.Faults != 0 ||
-		r.KilledInCommit == 0 || r.KilledInMessage == "" || r.Requeued != 2 {
+		r.KilledInCommit == 0 || r.KilledInMessage == "" || r.Requeued != 2 || r.Upload.Kills == 0 {
 		t.Errorf("%+v", r)
 	}
 	if left, err := os.ReadDir(s.Dir); err != nil || len(left) != 0 {
 		t.Errorf("left behind: %v %v", left, err)
 	}
+}
+
+// run checks that every chunk was sent, and at most one repeated for each kill.
+func TestUploadOf200ChunksThrough50Kills(t *testing.T) {
+	t.Setenv(clitest.AsCommand, "1")
+	dir := filepath.Join(t.TempDir(), "store")
+	s, err := holdfast.Create(t.Context(), dir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	u := upload{Chunks: 200, Kills: 50}
+	if err := u.run(t.Context(), s, dir); err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%d chunks repeated", u.Repeated)
 }
 
 func TestDemoSuggestsCommandsThatRun(t *testing.T) {

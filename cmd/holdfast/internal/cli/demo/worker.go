@@ -26,6 +26,7 @@ const demoWork = 2 * time.Millisecond
 //	acked ID
 //	stalled ID
 type demoWorker struct {
+	uploads bool // run the upload instead
 	label   string
 	batch   int
 	stallAt int  // hang in the middle of this message, from 1; 0: never
@@ -43,12 +44,16 @@ func WorkerCommand(sess *session.Session) *cobra.Command {
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if w.uploads {
+				return w.upload(cmd.Context(), sess)
+			}
 			return sess.WithStore(cmd.Context(), func(s session.Store) error { return w.run(cmd.Context(), sess, s) })
 		},
 	}
 	cmd.Flags().StringVar(&w.label, "label", "", "")
 	cmd.Flags().IntVar(&w.batch, "batch", 1, "")
 	cmd.Flags().IntVar(&w.stallAt, "stall-at", 0, "")
+	cmd.Flags().BoolVar(&w.uploads, "upload", false, "")
 	cmd.Flags().BoolVar(&w.renew, "renew", false, "")
 	return cmd
 }

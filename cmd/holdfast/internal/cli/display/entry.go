@@ -35,6 +35,9 @@ func AttemptsText(e queue.Entry) string {
 	if e.Expiries > 0 {
 		notes = append(notes, fmt.Sprintf("%d expired", e.Expiries))
 	}
+	if e.UncountedExpiries > 0 {
+		notes = append(notes, fmt.Sprintf("%d of them since the last checkpoint", e.Expiries-e.UncountedExpiries))
+	}
 	if len(notes) == 0 {
 		return Uint(e.Attempts)
 	}
@@ -102,6 +105,28 @@ func OptionalFields(e queue.Entry) [][2]string {
 	}
 	if e.LostChild {
 		fields = append(fields, [2]string{"lost child", queue.ErrChildLost.Error()})
+	}
+	return append(fields, checkpointFields(e.Checkpoint)...)
+}
+
+// shownSteps is how many of the latest steps are listed. JSON output has all.
+const shownSteps = 10
+
+func checkpointFields(checkpoint []byte) (fields [][2]string) {
+	steps := forms.StepsOf(checkpoint)
+	if steps == nil {
+		return [][2]string{{"checkpoint", string(AppendCompact(nil, checkpoint))}}
+	}
+	if earlier := len(steps) - shownSteps; earlier > 0 {
+		fields = append(fields, [2]string{"step", fmt.Sprintf("(%d earlier)", earlier)})
+		steps = steps[earlier:]
+	}
+	for _, s := range steps {
+		text := fmt.Sprintf("%s, finished at %s in attempt %d", s.Name, Time(s.FinishedAt), s.Attempt)
+		if s.SleepUntil != nil {
+			text = fmt.Sprintf("%s, a sleep until %s", s.Name, Time(*s.SleepUntil))
+		}
+		fields = append(fields, [2]string{"step", text})
 	}
 	return fields
 }

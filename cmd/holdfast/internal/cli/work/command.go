@@ -54,6 +54,8 @@ type command struct {
 	mustStart    bool          // a failed start ends the worker
 	failedStarts atomic.Uint64 // since the last successful one
 
+	steps stepServer
+
 	running sync.WaitGroup
 	active  sync.Map // message ID → channel closed when its tree has ended
 }
@@ -177,10 +179,20 @@ func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, l
 	if d.Headers != nil {
 		headers = string(display.JSON(d.Headers))
 	}
+	// stopping ends before the job gets a signal, so that no step that was cut
+	// short is saved.
+	stopping, stopSteps := context.WithCancel(ctx)
+	if cmd.Timeout > 0 {
+		defer time.AfterFunc(cmd.Timeout, stopSteps).Stop()
+	}
+	steps, waitForSteps := c.steps.open(stopping)
+	defer waitForSteps()
+	defer stopSteps()
 	cmd.Env = append([]string{
 		"HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key, "HOLDFAST_GROUP=" + d.Group,
 		fmt.Sprint("HOLDFAST_ATTEMPT=", r.Attempt), fmt.Sprint("HOLDFAST_FENCE=", d.Fence), "HOLDFAST_RECEIPT=" + r.String(),
 		"HOLDFAST_GENERATION=" + r.Generation, "HOLDFAST_KIND=" + d.Kind, "HOLDFAST_HEADERS=" + headers, fmt.Sprint("HOLDFAST_CHILDREN=", d.Children),
+		"HOLDFAST_CHECKPOINT=" + string(d.Checkpoint), stepsVariable + "=" + steps,
 	}, c.env...)
 	cmd.OnLinger = func() { log.Warn("the command exited; waiting for its background processes") }
 	p, err := supervise.Start(cmd)
@@ -189,6 +201,7 @@ func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, l
 	}
 	defer context.AfterFunc(c.claiming, func() {
 		time.AfterFunc(c.drain, func() {
+			stopSteps()
 			p.Stop()
 			time.AfterFunc(cmd.Grace, p.Kill)
 		})

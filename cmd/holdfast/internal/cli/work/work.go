@@ -135,7 +135,7 @@ environment, results and signals.`,
 	flags.DurationVar(&w.limits.Timeout, "timeout", 0, "stop a command after this long and count a failure")
 	flags.DurationVar(&w.limits.Grace, "grace", rules.DefaultGrace, "time between SIGTERM and SIGKILL")
 	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", rules.DefaultMaxFailures, "fail a message after `N` failed attempts")
-	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times")
+	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times without a new checkpoint")
 	flags.DurationVar(&o.Retry.Base, "base-delay", rules.DefaultBase, "longest delay before the first retry; doubles each time")
 	flags.DurationVar(&o.Retry.Max, "max-delay", rules.DefaultMaxDelay, "longest delay before any retry")
 	flags.DurationVar(&w.drain, "drain", rules.DefaultDrain, "time for running commands to finish at shutdown")
@@ -182,6 +182,11 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 		log: log, drain: w.drain, result: w.result, kinds: w.kinds,
 		maxDelay:  cmp.Or(w.options.Retry.Max, max(w.options.Retry.Base, rules.DefaultMaxDelay)),
 		mustStart: w.untilComplete || w.untilIdle,
+	}
+	if stop, err := c.steps.listen(); err != nil {
+		log.Warn(`jobs cannot use "holdfast step"`, "error", err)
+	} else {
+		defer stop()
 	}
 	options := sess.Options()
 	if w.recover {

@@ -1,0 +1,241 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/steplog"
+	"example.com/holdfast/internal/validate"
+	"example.com/holdfast/queue"
+)
+
+// A journal holds the steps of one attempt. The handler's context carries it.
+type journal struct {
+	receipt queue.Receipt
+	save    func(checkpoint []byte) error // makes it durable
+
+	// saving is held during save, so that an older checkpoint never replaces a
+	// newer one. It is taken before mu.
+	saving sync.Mutex
+	saved  int // number of steps in the last save
+
+	mu         sync.Mutex
+	checkpoint []byte         // as delivered, or the encoding of steps
+	steps      []steplog.Step // decoded by the first step
+	used       map[string]int // the names in this attempt, with the number of their call
+	calls      int
+	stopped    error // why no further step may start
+}
+
+type journalKey struct{}
+
+func journalOf(ctx context.Context) (*journal, error) {
+	j, ok := ctx.Value(journalKey{}).(*journal)
+	if !ok {
+		return nil, fmt.Errorf("a step needs the context of a handler; in a test, use worker.Try: %w", queue.ErrInvalid)
+	}
+	return j, nil
+}
+
+// begin reserves a name, and returns its step if an earlier call has finished it.
+// Otherwise the caller may run the step.
+func (j *journal) begin(ctx context.Context, name string) (*steplog.Step, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.stopped != nil {
+		return nil, j.stopped
+	}
+	saved, err := j.find(name)
+	if err != nil {
+		j.stopped = stepFailure(name, err)
+		return nil, j.stopped
+	}
+	if saved == nil && ctx.Err() != nil {
+		return nil, fmt.Errorf("step %q was not started: %w", name, ctx.Err())
+	}
+	j.used[name] = j.calls
+	j.calls++
+	return saved, nil
+}
+
+// find returns the finished step with a name, or nil. It returns an error if
+// such a step must not run.
+func (j *journal) find(name string) (_ *steplog.Step, err error) {
+	if name == "" {
+		return nil, fmt.Errorf("its name must not be empty: %w", queue.ErrInvalidName)
+	}
+	if err := rules.CheckText("its name", name); err != nil {
+		return nil, err
+	}
+	if j.used == nil {
+		j.steps, err = steplog.Decode(j.checkpoint)
+		if err != nil {
+			return nil, fmt.Errorf("%v; reprocess the message from the start: %w", err, queue.ErrInvalidPayload)
+		}
+		j.used = map[string]int{}
+	}
+	if _, repeated := j.used[name]; repeated {
+		return nil, fmt.Errorf("this attempt has already used the name; in a loop, add the index to it: %w", queue.ErrInvalid)
+	}
+	if i := slices.IndexFunc(j.steps, func(s steplog.Step) bool { return s.Name == name }); i >= 0 {
+		return new(j.steps[i]), nil
+	}
+	// Do not start work that cannot be recorded even without a result.
+	_, err = j.encodeWith(j.newStep(name, []byte("0")))
+	return nil, err
+}
+
+func (j *journal) newStep(name string, result []byte) steplog.Step {
+	return steplog.Step{Name: name, Attempt: j.receipt.Attempt, At: time.Now().UnixMilli(), Result: result}
+}
+
+// encodeWith returns the checkpoint that also records s.
+func (j *journal) encodeWith(s steplog.Step) ([]byte, error) {
+	checkpoint, err := steplog.Encode(append(slices.Clip(j.steps), s))
+	if err != nil {
+		return nil, fmt.Errorf("its result is not valid JSON: %w", queue.ErrInvalidPayload)
+	}
+	if len(checkpoint) > rules.MaxCheckpointBytes {
+		return nil, fmt.Errorf("the checkpoint would have %d bytes with it, the limit is %d; use fewer steps or smaller results: %w",
+			len(checkpoint), rules.MaxCheckpointBytes, queue.ErrTooLarge)
+	}
+	return checkpoint, validate.Checkpoint(checkpoint)
+}
+
+// finish records a step and returns when that is durable. Steps that finish
+// during a save share the next one.
+func (j *journal) finish(name string, result []byte) error {
+	position, err := j.add(j.newStep(name, result))
+	if err != nil {
+		return j.fail(name, err)
+	}
+	j.saving.Lock()
+	defer j.saving.Unlock()
+	if position < j.saved {
+		return nil
+	}
+	j.mu.Lock()
+	checkpoint, count := j.checkpoint, len(j.steps)
+	j.mu.Unlock()
+	if err := j.save(checkpoint); err != nil {
+		return j.stop(fmt.Errorf("step %q finished, but was not saved: %w", name, err))
+	}
+	j.saved = count
+	return nil
+}
+
+func (j *journal) add(s steplog.Step) (position int, _ error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	checkpoint, err := j.encodeWith(s)
+	if err != nil {
+		return 0, err
+	}
+	j.checkpoint = checkpoint
+	j.steps = append(j.steps, s)
+	return len(j.steps) - 1, nil
+}
+
+// free lets the name of a step that has failed be used again.
+func (j *journal) free(name string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	delete(j.used, name)
+}
+
+// mark returns a function that frees the names used from now on.
+func (j *journal) mark() (rewind func()) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	first := j.calls
+	return func() {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		maps.DeleteFunc(j.used, func(_ string, call int) bool { return call >= first })
+	}
+}
+
+// stop keeps further steps from starting, and returns the reason that counts. A
+// failure outranks a sleep. Otherwise the first reason stays.
+func (j *journal) stop(reason error) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.stopped == nil || severity(directiveIn(reason)) > severity(directiveIn(j.stopped)) {
+		j.stopped = reason
+	}
+	return j.stopped
+}
+
+// fail stops the attempt for a reason that a retry would meet again.
+func (j *journal) fail(name string, err error) error { return j.stop(stepFailure(name, err)) }
+
+func stepFailure(name string, err error) error { return Fail(fmt.Errorf("step %.128q: %w", name, err)) }
+
+var errHandlerReturned = fmt.Errorf("a step cannot start after its handler has returned: %w", queue.ErrInvalid)
+
+// end takes the handler's error and returns the one that decides the attempt. If
+// a sleep has begun, it also returns the checkpoint that records it.
+func (j *journal) end(err error) (checkpoint []byte, _ error) {
+	j.mu.Lock()
+	stopped := j.stopped
+	j.stopped = errHandlerReturned
+	sleep, sleeps := stopped.(sleeping)
+	if sleeps {
+		s := j.newStep(sleep.name, nil)
+		s.Until = s.At + sleep.delay.Milliseconds()
+		var tooLarge error
+		checkpoint, tooLarge = j.encodeWith(s)
+		if tooLarge != nil {
+			stopped = stepFailure(sleep.name, tooLarge)
+			sleeps = false
+		}
+	}
+	j.mu.Unlock()
+	switch {
+	case err == nil:
+		return checkpoint, stopped
+	case stopped == nil || sleeps || errors.Is(err, stopped):
+		return checkpoint, err
+	}
+	return nil, errors.Join(stopped, err)
+}
+
+// saveCheckpoint saves for the handler of m, whose context is ctx. It runs in the
+// handler's goroutine. The call itself outlasts ctx, so that finished work is
+// still recorded at a timeout or a shutdown.
+func (w *worker) saveCheckpoint(ctx context.Context, m *job, r queue.Receipt, checkpoint []byte) error {
+	tries := w.o.StoreFailures
+	if tries < 0 {
+		tries = rules.DefaultStoreFailures
+	}
+	var backoff callBackoff
+	for {
+		// An uncertain save needs no resolving: repeating it changes nothing.
+		err := w.store.SaveCheckpoint(w.settleCtx, r, checkpoint)
+		if err == nil {
+			w.noteAdvance(m)
+			return nil
+		}
+		if !errors.Is(err, queue.ErrUnavailable) {
+			tries--
+		}
+		if tries == 0 || errors.Is(err, queue.ErrLost) || w.fatal(err) {
+			return err
+		}
+		pause := backoff.fail(time.Now(), w.o.hooks)
+		if errors.Is(err, queue.ErrUnavailable) {
+			pause = min(pause, outagePause)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return fmt.Errorf("%w (%w)", err, ctx.Err())
+		}
+	}
+}

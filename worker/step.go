@@ -1,0 +1,153 @@
+package worker
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// Step runs f once for the message that ctx belongs to, and saves its result in
+// the message's checkpoint. If the handler runs again, after a crash, a retry or
+// reprocessing, Step returns the saved result without calling f. When Step
+// returns nil the result is durable. Only a step that failed, or was interrupted
+// before that, runs again.
+//
+//	url, err := worker.Step(ctx, "upload", func(ctx context.Context) (string, error) {
+//		return upload(ctx, m.Value.Path)
+//	})
+//	if err != nil {
+//		return err
+//	}
+//
+// The result is encoded as JSON, and Step always returns the decoded value, so
+// the first attempt sees what later ones will. Use struct{} for no result. Code
+// outside steps runs in every attempt. Call OnAck and SetResult there, because a
+// skipped step attaches nothing.
+//
+// Steps are matched by name, not by order, and may be concurrent or nested. A
+// name has 1 to 128 bytes and no control characters. A renamed step runs again.
+// In a loop, put the index in the name. A name may be used again within an
+// attempt only after f has failed, or middleware has repeated a failed handler.
+//
+// An error from f is returned wrapped, and nothing is saved. If ctx has ended,
+// Step does not call f. A result that f returns after ctx has ended is still
+// saved.
+//
+// These errors fail the message at once, because a retry would not help: an
+// invalid or repeated name (queue.ErrInvalid); a result that cannot be encoded or
+// decoded as T, or a checkpoint that Step did not write (queue.ErrInvalidPayload);
+// and more than 64 KiB of steps (queue.ErrTooLarge), of which each takes about 60
+// bytes besides its name and result.
+//
+// Step waits for a store that is unavailable until the attempt's context ends.
+// It tries a save that fails otherwise Options.StoreFailures times (20 if that
+// is negative), and returns queue.ErrLost at once if the claim is lost.
+//
+// After any error that is not from f or ctx, no further step starts, and the
+// message is not acked even if the handler returns nil. Outside a handler, Step
+// returns queue.ErrInvalid; test a handler with [Try].
+func Step[T any](ctx context.Context, name string, f func(context.Context) (T, error)) (T, error) {
+	var zero T
+	j, err := journalOf(ctx)
+	if err != nil {
+		return zero, err
+	}
+	decode := func(result []byte) (T, error) {
+		value, err := queue.ResultOf[T](queue.Outcome{Ref: j.receipt.Ref(), Result: result})
+		if err != nil {
+			return zero, j.fail(name, err)
+		}
+		return value, nil
+	}
+	saved, err := j.begin(ctx, name)
+	switch {
+	case err != nil:
+		return zero, err
+	case saved != nil && saved.IsSleep():
+		return zero, j.fail(name, fmt.Errorf("an earlier attempt used this name for a sleep: %w", queue.ErrInvalidPayload))
+	case saved != nil:
+		return decode(saved.Result)
+	}
+
+	succeeded := false
+	defer func() { // also after a panic, which the handler may recover
+		if !succeeded {
+			j.free(name)
+		}
+	}()
+	value, err := f(ctx)
+	if err != nil {
+		return zero, fmt.Errorf("step %q: %w", name, err)
+	}
+	succeeded = true
+
+	encoded := queue.New[T](nil, j.receipt.Queue).Message(value, queue.EnqueueOptions{})
+	if encoded.Err != nil {
+		return zero, j.fail(name, encoded.Err)
+	}
+	result := json.RawMessage("null") // for an empty json.RawMessage
+	if len(encoded.Payload) > 0 {
+		result = bytes.Clone(encoded.Payload)
+	}
+	value, err = decode(result)
+	if err != nil {
+		return zero, err
+	}
+	if err := j.finish(name, result); err != nil {
+		return zero, err
+	}
+	return value, nil
+}
+
+// Sleep is a step that waits for d without occupying a slot. The first time, it
+// returns an error, which the handler must return. The worker then records the
+// sleep and snoozes the message in one commit. In later attempts, Sleep returns
+// nil:
+//
+//	if err := worker.Sleep(ctx, "trial", 14*24*time.Hour); err != nil {
+//		return err
+//	}
+//
+// The store's clock times the sleep, and it survives restarts. It counts no
+// failure. Store.RunNow and Store.Load end it early. Later messages of the same
+// key wait for it. A negative d means 0.
+//
+// Once a sleep has begun, Step and Sleep return its error and start nothing, so
+// sleeps never overlap. Steps that are running still save their results. If the
+// handler returns nil, the message sleeps all the same. If it returns another
+// error, that decides, and the next attempt begins the sleep again. Names and
+// other errors are as for [Step].
+func Sleep(ctx context.Context, name string, d time.Duration) error {
+	j, err := journalOf(ctx)
+	if err != nil {
+		return err
+	}
+	saved, err := j.begin(ctx, name)
+	switch {
+	case err != nil:
+		return err
+	case saved == nil:
+		return j.stop(sleeping{name, bounded(d)})
+	case !saved.IsSleep():
+		return j.fail(name, fmt.Errorf("an earlier attempt used this name for a step: %w", queue.ErrInvalidPayload))
+	}
+	return nil
+}
+
+// sleeping is the directive that Sleep returns.
+type sleeping struct {
+	name  string
+	delay time.Duration
+}
+
+func (a sleeping) Error() string { return fmt.Sprintf("sleeping for %s in step %q", a.delay, a.name) }
+
+func (a sleeping) verdict(v verdict) verdict {
+	v = snooze{a.delay}.verdict(v)
+	v.sleeps = true
+	return v
+}
