@@ -119,7 +119,7 @@ var (
 
 	// ErrChildLost is returned by Reprocess for a parent whose required child was
 	// cancelled or purged, unless ReprocessOptions.WithoutChildren is set.
-	ErrChildLost = errors.New("a required child was cancelled or purged")
+	ErrChildLost = errors.New("a required child was cancelled or purged, or has expired")
 )
 
 // Errors that any call can return.

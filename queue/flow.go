@@ -6,14 +6,14 @@ package queue
 // messages of its key, so children may share that key. It becomes ready in the
 // commit that ends its last child, and reads their results with Children.
 //
-// If a required child fails or is cancelled, cleared, replaced or deleted with
+// If a required child fails, expires or is cancelled, cleared, replaced or deleted with
 // its queue, the parent fails in the same commit. The other children continue.
 //
 // Reprocessing a failed child makes a parent that has never been claimed wait
 // for it again. A failed parent is reprocessed together with the last of its
-// failed required children, unless one of them was purged or cancelled, or its
+// failed required children, unless one expired or was purged or cancelled, or its
 // own ID or unique key is in use. Reprocessing the parent itself returns
-// ErrWaiting while it has such a failed child. If one was purged or cancelled, it
+// ErrWaiting while it has such a failed child. If one is gone for good, it
 // returns ErrChildLost unless ReprocessOptions.WithoutChildren is set.
 //
 // A failed root keeps its unique key until it is cancelled or purged. Until

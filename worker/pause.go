@@ -52,7 +52,7 @@ func (v verdict) withPause(d *queue.Delivery) verdict {
 	}
 	c := queue.PauseChange{Queue: d.Receipt.Queue, Options: queue.PauseOptions{For: v.least}}
 	if v.pausesGroup {
-		c.Options.Group = groupOf(d)
+		c.Options.Group = d.Group
 	}
 	v.followUps = []queue.Change{c}
 	return v
@@ -66,7 +66,7 @@ func (v verdict) pauses(m *job) bool {
 		return false
 	}
 	c := v.followUps[0].(queue.PauseChange)
-	return c.Queue == m.d.Receipt.Queue && (c.Options.Group == "" || c.Options.Group == groupOf(&m.d))
+	return c.Queue == m.d.Receipt.Queue && (c.Options.Group == "" || c.Options.Group == m.d.Group)
 }
 
 // releaseIfPaused releases a job that has not started, if a handler has asked for
@@ -81,6 +81,3 @@ func (w *worker) releaseIfPaused(m *job) bool {
 	m.verdict.followUps = w.jobs[at].verdict.followUps
 	return true
 }
-
-// groupOf returns the group of a delivery. Messages have none yet.
-func groupOf(*queue.Delivery) string { return "" }

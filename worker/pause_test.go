@@ -65,6 +65,24 @@ func TestPauseStopsMessagesThatWereJustClaimed(t *testing.T) {
 	})
 }
 
+func TestPauseGroupLeavesOtherGroupsRunning(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		for _, id := range []string{"a1", "a2", "b1", "b2"} {
+			must(queue.New[string](s.store, "mail").Enqueue(t.Context(), id, queue.EnqueueOptions{Group: id[:1]}))
+		}
+		w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
+			s.note(fmt.Sprint(m.Value, " ", s.at()))
+			if m.Value == "a1" && m.Attempt() == 1 {
+				return PauseGroup(time.Minute)
+			}
+			return nil
+		})
+		s.pass(2 * time.Minute)
+		w.wantStop()
+		want(t, "calls", s.noted(), []string{"a1 0s", "b1 0s", "b2 0s", "a1 1m0s", "a2 1m0s"})
+	})
+}
+
 func TestPauseLength(t *testing.T) {
 	for given, length := range map[time.Duration]time.Duration{-1: time.Second, 0: time.Second, time.Hour: time.Hour} {
 		h := func(context.Context, *queue.Received[int]) error {

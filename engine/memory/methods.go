@@ -10,7 +10,7 @@ import (
 )
 
 // Enqueue adds one message, and creates the queue if it is new. Errors:
-// ErrDuplicate, ErrInvalid, ErrFull, *FailedFlowError.
+// ErrDuplicate, ErrInvalid, ErrQueueFull, ErrFull, *FailedFlowError.
 func (s *Store) Enqueue(ctx context.Context, queueName string, m queue.Message) (queue.Enqueued, error) {
 	return s.operations.Enqueue(ctx, queueName, m)
 }
@@ -39,9 +39,9 @@ func (s *Store) Claim(ctx context.Context, queueName string, o queue.ClaimOption
 // dead, or that has neither deadline nor holder. A takeover counts as a
 // lease expiry.
 //
-// Errors: ErrNotFound, also if the message is cancelled; ErrLeased, also if
-// another message of the key is leased; ErrWaiting; *DamagedError, after
-// failing the message.
+// Errors: ErrNotFound, also if the message is cancelled or past its NotAfter;
+// ErrLeased, also if another message of the key is leased; ErrWaiting;
+// *DamagedError, after failing the message.
 func (s *Store) Load(ctx context.Context, queueName, id string, o queue.LoadOptions) (queue.Delivery, error) {
 	return s.operations.Load(ctx, queueName, id, o)
 }
@@ -119,9 +119,9 @@ func (s *Store) Update(ctx context.Context, changes ...queue.Change) ([]queue.Ap
 // MaxExpiries, fails under a free name.
 //
 // In further commits of bounded size, and for all queues, it fires due
-// periodic messages, deletes expired outcomes, retained messages and unique
-// keys, and finishes
-// interrupted work on flows.
+// periodic messages, ends messages that are past their NotAfter, deletes old
+// outcomes, retained messages and unique keys, and finishes interrupted work
+// on flows.
 //
 // With ReapOptions.Receipt it ends that lease whatever its deadline. Errors:
 // ErrGone; ErrStale, also if the lease was already reaped.
@@ -145,8 +145,8 @@ func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
 
 // NextDue is WaitDue without the wait. If WaitDue would return at once, ready
 // is true and next is zero. Otherwise next is the earliest time, on the
-// store's clock, at which a scheduled message or a tick is due, a pause ends or
-// a rate limit allows a claim again. It is zero if there is no such time.
+// store's clock, at which a scheduled message or a tick is due, a message
+// expires, a pause ends or a rate limit allows a claim again. It is zero if there is no such time.
 func (s *Store) NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error) {
 	return s.operations.NextDue(ctx, queues...)
 }
@@ -325,7 +325,8 @@ func (s *Store) Configure(ctx context.Context, queueName string, settings queue.
 // Reprocess returns a failed message to its old position, ahead of any newer
 // generation of its ID. It resets the failure and expiry counts and keeps
 // the last error, the checkpoint, and the due time of a message that was never
-// claimed.
+// claimed. It removes the message's NotAfter.
+//
 // Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
 // ErrDuplicate if another message holds its unique key.
 //

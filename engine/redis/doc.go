@@ -64,6 +64,8 @@
 //	STATE QUEUE SEQ⇥ID              scheduled, blocked or processing
 //	due QUEUE TIME SEQ⇥ID           scheduled
 //	delay TIME QUEUE SEQ⇥ID         scheduled, by when the store computed the delay
+//	notafter TIME QUEUE SEQ⇥ID      pending, by when it expires
+//	expiring QUEUE SEQ⇥ID           the same, for counting
 //	unhandled QUEUE SEQ⇥ID          released for lack of a handler
 //	lease QUEUE DEADLINE SEQ⇥ID     processing
 //	key QUEUE KEY⇥RANK SEQ⇥ID       every live message with a key

@@ -10,7 +10,7 @@ import (
 )
 
 // Enqueue adds one message, and creates the queue if it is new. Errors:
-// ErrDuplicate, ErrInvalid, ErrFull, *FailedFlowError.
+// ErrDuplicate, ErrInvalid, ErrQueueFull, ErrFull, *FailedFlowError.
 func (s *Store) Enqueue(ctx context.Context, queueName string, m queue.Message) (queue.Enqueued, error) {
 	return s.operations.Enqueue(ctx, queueName, m)
 }
@@ -39,9 +39,9 @@ func (s *Store) Claim(ctx context.Context, queueName string, o queue.ClaimOption
 // dead, or that has neither deadline nor holder. A takeover counts as a
 // lease expiry.
 //
-// Errors: ErrNotFound, also if the message is cancelled; ErrLeased, also if
-// another message of the key is leased; ErrWaiting; *DamagedError, after
-// failing the message.
+// Errors: ErrNotFound, also if the message is cancelled or past its NotAfter;
+// ErrLeased, also if another message of the key is leased; ErrWaiting;
+// *DamagedError, after failing the message.
 func (s *Store) Load(ctx context.Context, queueName, id string, o queue.LoadOptions) (queue.Delivery, error) {
 	return s.operations.Load(ctx, queueName, id, o)
 }
@@ -262,7 +262,8 @@ func (s *Store) Configure(ctx context.Context, queueName string, settings queue.
 // Reprocess returns a failed message to its old position, ahead of any newer
 // generation of its ID. It resets the failure and expiry counts and keeps
 // the last error, the checkpoint, and the due time of a message that was never
-// claimed.
+// claimed. It removes the message's NotAfter.
+//
 // Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
 // ErrDuplicate if another message holds its unique key.
 //

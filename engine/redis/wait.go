@@ -102,12 +102,12 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 	}
 	ref = out.Ref
 	err = s.r.conn.Wait(ctx, notificationFilter([]string{ref.Generation}, ended), func() (done bool, again time.Duration, err error) {
-		// If this client cannot end late messages, it waits for one that can.
-		if next, err := core.ExpireLate(ctx, s.r); err == nil {
-			again = next
-		}
 		call := core.Call{Name: "outcome", Args: []any{ref}, Result: &out}
 		if out.State.Live() {
+			// If this client cannot end late messages, it waits for one that can.
+			if next, err := core.ExpireLate(ctx, s.r); err == nil {
+				again = next
+			}
 			err = s.r.read(ctx, call, false) // a confirmed read may write
 		}
 		if err == nil && !out.State.Live() {

@@ -39,6 +39,16 @@ func TestEnqueueTxSharesTheApplicationsCommit(t *testing.T) {
 	}
 }
 
+func TestEnqueueTxObeysMaxPending(t *testing.T) {
+	s := newStore(t, nil)
+	must(t, s.Configure(t.Context(), "q", queue.Settings{MaxPending: 1}))
+	tx := begin(t, s.db.path)
+	must(t, errOf(s.EnqueueTx(t.Context(), tx, queue.EnqueueChange{Queue: "q", Message: message("a")})))
+	wantError(t, errOf(s.EnqueueTx(t.Context(), tx, queue.EnqueueChange{Queue: "q", Message: message("b")})), queue.ErrQueueFull)
+	must(t, tx.Commit())
+	wantIDs(t, s, "a")
+}
+
 func TestEnqueueTxErrors(t *testing.T) {
 	s := newStore(t, nil)
 	enqueue := func(tx *sql.Tx) error {

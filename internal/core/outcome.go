@@ -188,6 +188,8 @@ func (tx *Tx) await(ref queue.Ref) queue.Outcome {
 		if m := s.selected(out.Ref.Generation)[0]; !m.meta().Awaited && m.meta().Retention < rules.WaitRetention.Milliseconds() {
 			q.writeSlot(ref.ID, s, s.replace(m, m.edited(func(x *Meta) { x.Awaited = true })))
 		}
+		tx.expireSome() // there may be no worker to do it
+		out = tx.outcome(out.Ref)
 	}
 	return out
 }

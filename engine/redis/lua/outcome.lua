@@ -88,5 +88,9 @@ function calls.await(ref)
   if m and not meta(m).Awaited and (meta(m).Retention or 0) < WAIT_RETENTION then
     q:writeSlot(ref.ID, s, replace(s, m, edited(m, {Awaited = true})))
   end
+  if m then
+    tx.expireSome()
+    ref = with(ref, {Generation = m.Generation})
+  end
   return tx.outcome(ref)
 end

@@ -14,6 +14,7 @@ var expiryCases = []testCase{
 	{"it uses no slot and no rate", expiryClaim},
 	{"in every pending state of a paused queue", expiryPaused},
 	{"a running attempt finishes, and no other starts", expiryRunning},
+	{"in a paused or limited group", expiryGroups},
 	{"it frees its keys", expiryKeys},
 	{"a lost child", expiryFlow},
 	{"ticks", expiryTicks},
@@ -90,6 +91,21 @@ func expiryRunning(s *fixture) {
 	s.reapOne()
 	s.wantStates(es[1:], "expired expired expired expired")
 	s.wantGauges(mail, gauges{})
+}
+
+func expiryGroups(s *fixture) {
+	in := func(group string) messageOption { return func(m *queue.Message) { m.Group = group } }
+	s.configure(mail, queue.Settings{GroupConcurrency: 1})
+	s.must(s.Store.Pause(s.ctx, mail, queue.PauseOptions{Group: "paused"}))
+	s.put(mail, "a", in("limited"))
+	es := s.enqueueBatch(mail, message("b", in("limited"), ttl(minute)), message("c", in("paused"), ttl(minute)))
+	s.put(mail, "d", in("limited"))
+	r := s.takes(mail, 3, "a")[0].Receipt
+	s.parkDue(mail).returns(func() { s.Advance(minute) })
+	s.takes(mail, 3, "")
+	s.wantStates(es, "expired expired")
+	s.ack(r)
+	s.takes(mail, 3, "d")
 }
 
 func expiryKeys(s *fixture) {

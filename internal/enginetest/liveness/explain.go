@@ -31,7 +31,12 @@ func (s *sim) explain(j *job, e queue.Entry) (wait time.Duration, objection stri
 		return s.explainDelay(b.Until, s.backoffLimit(j))
 	case diag.BlockedByKind:
 		return s.explainKind(j, b)
+	case diag.BlockedByExpiry:
+		return s.explainExpiry(e)
 	case diag.BlockedByPause:
+		if j.queue == pausedQueue && !b.Until.IsZero() { // a step back may double it
+			return s.explainDelay(b.Until, s.clock.now().Add(2*longestPause))
+		}
 		if !s.paused || j.queue != pausedQueue {
 			return 0, "the queue is not paused"
 		}

@@ -17,6 +17,7 @@ type faults struct {
 	lastRisk      time.Time // the latest time at which a live worker may have missed a renewal
 	risks         int       // faults in progress that can have that effect
 
+	capped    bool // a queue has had a MaxPending
 	jumpedFar bool // the clock has been wrong by more than recomputeBeyond
 
 	permanentFaults
@@ -49,7 +50,7 @@ func (s *sim) leasesAtRiskSince(t time.Time) bool {
 // injectFaults runs the first phase. Each type of fault that the seed has
 // selected comes and goes in a goroutine of its own, so the types overlap.
 func (s *sim) injectFaults(r dice) {
-	types := some(r, 0.6, s.killWorker, s.stopWorker, s.restartWorker, s.suspendMachine, s.disturbClock, s.pauseQueue)
+	types := some(r, 0.6, s.killWorker, s.stopWorker, s.restartWorker, s.suspendMachine, s.disturbClock, s.pauseQueue, s.capQueue)
 	if s.backend.Disk != nil {
 		types = append(types, some(r, 0.6, s.killInCommit, s.stopInCommit, s.fillDisk)...)
 	}

@@ -22,6 +22,7 @@ type job struct {
 	takes     time.Duration // of each attempt
 	errors    uint64        // attempts that return an error before one succeeds
 	snooze    time.Duration // returned by the first attempt
+	pause     time.Duration // of its queue, returned by the first attempt
 	broken    bool          // the next attempt fails the message
 	crashes   int           // attempts that kill their process
 	steps     int           // it takes one in each attempt that crashes, and the rest in the last
@@ -142,6 +143,10 @@ func (s *sim) attempt(ctx context.Context, p *process, m *queue.Received[json.Ra
 			return worker.Sleep(ctx, "sleep", delay)
 		}
 		return worker.Snooze(delay)
+	case j.pause > 0:
+		length := j.pause
+		j.pause = 0
+		return worker.PauseQueue(length)
 	case j.followUp != nil:
 		m.OnAck(queue.EnqueueChange{Queue: j.followUp.queue, Message: j.followUp.message})
 	}

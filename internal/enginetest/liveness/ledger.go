@@ -180,7 +180,7 @@ func (s *sim) failed(j *job, cause string) {
 }
 
 func (s *sim) deservesFailure(j *job) bool {
-	if j.mayFail || j.oversized {
+	if j.mayFail || j.oversized || j.message.TTL != 0 && s.clock.wasSet() {
 		return true
 	}
 	if j.claim == nil {

@@ -25,7 +25,7 @@ func newProducer(s *sim) *producer {
 func (p *producer) run() {
 	actions := some(p.r, 0.6,
 		p.enqueueKeyed, p.enqueueDelayed, p.enqueueFlaky, p.enqueueLong, p.enqueueNewKind,
-		p.enqueueUnique, p.enqueueWithFollowUps, p.enqueueCrashing,
+		p.enqueueUnique, p.enqueueWithFollowUps, p.enqueueCrashing, p.enqueueRefused, p.enqueueExpiring,
 		p.cancelAny, p.cancelAndKeep, p.enqueueFlow, p.repeatFlow, p.reprocessAll,
 	)
 	actions = append(actions, p.enqueuePlain)
@@ -282,6 +282,7 @@ func (p *producer) checkError(j *job, err error) {
 			p.violate(ruleRefused, j.name, "garbage has filled the disk for %v: %v", refused.Round(time.Second), err)
 		}
 	case errors.Is(err, context.DeadlineExceeded) && p.leasesAtRiskSince(time.Now().Add(-callTimeout)):
+	case errors.Is(err, queue.ErrQueueFull) && p.capped:
 	case p.storeFault.isOutage(), !p.producing:
 	default:
 		p.violate(ruleRefused, j.name, "%v", err)

@@ -13,6 +13,7 @@ const (
 	idleCommits       = 10 // for expired keys, and for collection
 	commitsPerAttempt = 2  // its claim and its settlement
 	commitsPerCrash   = 20 // to reap and release the other messages of the worker
+	commitsPerExpiry  = 2  // to end it, and to delete its outcome
 	commitsPerOrphan  = 50 // two for each delivery, at intervals that double
 
 	idleLines       = 10 // of one worker
@@ -79,6 +80,9 @@ func (s *sim) allowance(d time.Duration) (commits, lines int) {
 		commits += times(c.period)
 	}
 	for _, j := range s.jobs {
+		if j.message.TTL != 0 {
+			commits += commitsPerExpiry
+		}
 		if j.owed && j.message.Kind == orphanKind {
 			commits += commitsPerOrphan
 		}

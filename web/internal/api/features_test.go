@@ -141,7 +141,7 @@ func TestClaimSleepsOnLimitedQueue(t *testing.T) {
 			t.Errorf("claimed after %v", time.Since(start))
 		}
 		s.expect("configure", `{"queue":"q","rate":0,"retention_ms":5}`)
-		s.expect("status", "", `{"retention_ms":5,"concurrency":1,"rate":0,"per_ms":0}`)
+		s.expect("status", "", `{"retention_ms":5,"max_pending":0,"concurrency":1,"rate":0,"per_ms":0`)
 	})
 }
 
@@ -208,5 +208,25 @@ func TestSkippedTicks(t *testing.T) {
 		}
 		s.expect("periodic?queue=q", "", `"keep_all":false`, `"skipped":2`)
 		s.expect("periodic?queue=all", "", `"keep_all":true`, `"skipped":0`)
+	})
+}
+
+func TestBackPressure(t *testing.T) {
+	withFakeClock(t, func(t *testing.T, s *fixture) {
+		s.expect("configure", `{"queue":"q","max_pending":1}`, `"max_pending":1`)
+		s.expect("enqueue", `{"queue":"q","id":"a","payload":1,"ttl_ms":90000}`)
+		status, body := s.post("/v1/enqueue", `{"queue":"q","payload":2}`)
+		refused(t, status, body, 429, "queue_full")
+
+		s.expect("release", s.take()+`,"pause_ms":60000}`)
+		s.expect("status", "", `"paused":true,"paused_until":"2000-01-01T00:01:00Z"`)
+		time.Sleep(time.Minute)
+		r := s.take()
+		s.expect("pause", `{"queue":"q","for_ms":1000}`)
+		s.expect("status", "", `"paused_until":"2000-01-01T00:01:01Z"`)
+
+		time.Sleep(30 * time.Second)
+		s.expect("retry", r+"}", `"result":"expired"`)
+		s.expect("outcome?queue=q&id=a", "", `"state":"expired"`)
 	})
 }

@@ -88,8 +88,8 @@ func TestEveryFieldOverHTTP(t *testing.T) {
 			enqueue("checked")
 			enqueue("claimed")
 			wantFields(ok(s.get("/v1/message?queue=claimed&id="+m.ID)), queue.Entry{})
+			wantFields(ok(s.post("/v1/load", `{"queue":"claimed","id":"`+m.ID+`","lease_ms":1000}`)), queue.Delivery{})
 			everyfield.Check(t, s.store, "checked", m, func(d time.Duration) { now = now.Add(d) })
-			wantFields(ok(s.post("/v1/claim", `{"queue":"claimed","lease_ms":1000}`)), queue.Delivery{})
 		})
 	}
 }

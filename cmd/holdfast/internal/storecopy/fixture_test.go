@@ -125,6 +125,10 @@ func fill(s store) store {
 	check(s.Pause(ctx, "mail/out", queue.PauseOptions{}))
 	check(s.Ack(ctx, claimed("drained", "done", "")))
 	must(s.Update(ctx, queue.CursorChange{Queue: "drained", Cursor: "offset\n42"}))
+	expiring := queue.Message{Payload: []byte("1"), TTL: 1000 * time.Hour}
+	must(s.EnqueueBatch(ctx, "capped", []queue.Message{expiring, expiring}))
+	check(s.Configure(ctx, "capped", queue.Settings{MaxPending: 1}))
+	check(s.Pause(ctx, "capped", queue.PauseOptions{For: 1000 * time.Hour}))
 	check(s.Pause(ctx, "blank", queue.PauseOptions{}))
 	check(s.Resume(ctx, "blank", queue.ResumeOptions{}))
 	return s

@@ -82,6 +82,21 @@ var noteScenarios = []Scenario{
 		storetest.Inside(s).Options.Clock = anHourAgo
 		storetest.Must(t, storetest.Second(s.SetPeriodic(t.Context(), storetest.EveryMinute("mail"))))
 	}, Steps: []Step{maintainStep}},
+	{Name: "release-and-pause", Setup: storetest.WithClaims, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			pause := queue.PauseChange{Queue: "mail", Options: queue.PauseOptions{For: time.Minute}}
+			return storetest.Second(s.Update(ctx, queue.ReleaseChange{Receipt: r["b"]}, pause))
+		},
+	}},
+	// The enqueue ends a late child and fails its parent. It fits under the cap
+	// only because of that.
+	{Name: "expire", Index: storetest.AlwaysFlush, Cold: true, Setup: func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
+		storetest.Inside(s).Options.Clock = anHourAgo
+		f := queue.Flow{Queue: "roots", Message: storetest.Small("root"), Children: []queue.Flow{{Queue: "mail", Message: storetest.Small("a")}}}
+		f.Children[0].Message.TTL = time.Minute
+		storetest.Must(t, storetest.Second(s.EnqueueFlow(t.Context(), f)))
+		storetest.Must(t, s.Configure(t.Context(), "mail", queue.Settings{MaxPending: 1}))
+	}, Steps: []Step{put(storetest.Small("b"))}},
 	{Name: "sweep", Index: storetest.AlwaysFlush, Cold: true, Setup: func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
 		storetest.Inside(s).Options.Clock = anHourAgo
 		storetest.MustEnqueue(t, s, "mail", storetest.WithEveryOption)

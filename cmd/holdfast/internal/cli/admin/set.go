@@ -30,6 +30,7 @@ func SetCommand(sess *session.Session) *cobra.Command {
   rate=N/DURATION        limit claims to N in any such period
   group_concurrency=N    like concurrency, for each group
   group_rate=N/DURATION  like rate, for each group
+  max_pending=N          refuse enqueues beyond N pending messages
   retention=DURATION     keep outcomes and results for this long
   failed_namespace=NAME  keep new failures in a separate namespace
 
@@ -115,7 +116,7 @@ func acceptClock(ctx context.Context, sess *session.Session) error {
 	})
 }
 
-var queueSettings = []string{"failed_namespace", "retention", "concurrency", "rate", "group_concurrency", "group_rate"}
+var queueSettings = []string{"failed_namespace", "retention", "max_pending", "concurrency", "rate", "group_concurrency", "group_rate"}
 
 func applySetting(set *filestore.Settings, arg string) error {
 	name, value, ok := strings.Cut(arg, "=")
