@@ -3,7 +3,7 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence liveness liveness-memory liveness-file redis termux weight cross interop bench backlogs demo release man api
+.PHONY: help check test race fuzz evidence liveness liveness-memory liveness-file redis failover termux weight cross interop bench backlogs demo release man api
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -23,8 +23,8 @@ fuzz: ## run each fuzz target for FUZZTIME (30s)
 EVIDENCE = evidence-file evidence-v1 evidence-engines evidence-sqlite evidence-power evidence-f2fs
 .PHONY: $(EVIDENCE)
 
-evidence: ## run the six parts below, liveness and redis (needs root; see docs/internals/power-cuts.md)
-	$(MAKE) -j1 $(EVIDENCE) liveness redis
+evidence: ## run the six parts below, liveness, redis and failover (needs root; see docs/internals/power-cuts.md)
+	$(MAKE) -j1 $(EVIDENCE) liveness redis failover
 
 evidence-file: ## explore every crash point and fault of the file engine
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2/...
@@ -56,10 +56,14 @@ liveness-file:
 
 redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (needs micromamba)
 	set -e; for name in valkey9 redis8 system; do \
-		server=$$(.ci/redis $$name); skip=; [ $$name != system ] || skip=Replicated; \
+		server=$$(.ci/redis $$name); skip=LossAndDowntime; [ $$name != system ] || skip="$$skip|Replicated"; \
 		HOLDFAST_REDIS_SERVER=$$server HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 \
 			$(GO) test -v -timeout 30m -skip "$$skip" ./engine/redis/...; \
 	done
+
+failover: ## print the table of docs/guides/redis-maintenance.md (needs root, iproute2, micromamba and 10 minutes)
+	HOLDFAST_REDIS_SERVER=$$(.ci/redis valkey9) HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 \
+		$(GO) test -v -timeout 1h -parallel 4 -run '^TestLossAndDowntime$$' ./engine/redis/internal/faults
 
 termux: ## run the Android build under qemu in a Termux-like root (see .ci/termux for the packages)
 	.ci/termux

@@ -81,6 +81,8 @@ type Finding struct {
 	//	needs_recovery   a writer died inside a commit
 	//	damaged_index    a commit has found a damaged part of the index
 	//	too_few_replicas writes cannot be confirmed
+	//	async_replicas   the primary has replicas, but writes wait for none
+	//	no_sentinel      the primary works, but no Sentinel answers
 	//	unavailable      the store cannot be read
 	Code string
 

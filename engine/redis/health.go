@@ -10,8 +10,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Health implements queue.Store. It adds the findings too_few_replicas and
-// low_space, and reports a server that refuses changes as unavailable.
+// Health implements queue.Store. It adds the findings too_few_replicas,
+// async_replicas, no_sentinel and low_space, and reports a server that refuses
+// changes as unavailable.
 //
 // It uses a connection of its own, and gives up on the server after about three
 // seconds. A replica counts as missing once it has been silent for three seconds.
@@ -42,6 +43,7 @@ func (s *Store) addServer(ctx context.Context, report *core.Report, o queue.Heal
 		return err
 	}
 	addReplicas(report, server)
+	addFailoverRisks(report, server)
 	if server.DiskError != "" {
 		report.Add(queue.Finding{
 			Code: diag.FindingUnavailable, Severity: queue.Outage,
@@ -90,4 +92,21 @@ func addReplicas(report *core.Report, server conn.ServerState) {
 		return
 	}
 	report.Add(f)
+}
+
+func addFailoverRisks(report *core.Report, server conn.ServerState) {
+	if server.Connected > 0 && server.Required <= 0 {
+		report.Add(queue.Finding{
+			Code: diag.FindingAsyncReplicas, Severity: queue.Warning,
+			Detail: fmt.Sprintf("%s has replicas (%d connected), but changes wait for none, so a failover can lose confirmed changes", server.Addr, server.Connected),
+			Remedy: fmt.Sprintf("set replicas=%d in every client's URL, with confirm=memory if the replicas have no append-only file", server.Connected),
+		})
+	}
+	if server.NoSentinel != nil {
+		report.Add(queue.Finding{
+			Code: diag.FindingNoSentinel, Severity: queue.Warning,
+			Detail: fmt.Sprintf("%s stays in use because all its replicas confirm each change, but %v", server.Addr, server.NoSentinel),
+			Remedy: "restart or reconnect the Sentinels; until then new clients cannot open the store, and this one cannot follow a failover",
+		})
+	}
 }

@@ -75,6 +75,31 @@ func TestHealthOfReplicas(t *testing.T) {
 	f.awaitHealth("outage too_few_replicas")
 }
 
+func TestHealthWarnsOfReplicasThatAreNotRequired(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, redistest.Start(t, redistest.Options{}))
+	f.wantHealth("")
+	f.server.StartReplicas(t, 1)
+	f.wantHealth("replicas=1", "warning async_replicas")
+}
+
+// The first health check, which has to connect, comes after the Sentinels' end.
+func TestReplicatedHealthWithoutSentinels(t *testing.T) {
+	t.Parallel()
+	g := redistest.StartSentinel(t, redistest.Options{DownAfter: time.Hour})
+	f := &fixture{t: t, server: g.Nodes[0]}
+	var err error
+	f.Store, err = Create(t.Context(), g.URL("s")+"&timeout=2m", nil)
+	f.is(err, nil)
+	defer f.Close()
+	for _, s := range g.Voters {
+		s.Kill()
+	}
+	f.awaitHealth("warning no_sentinel")
+	f.is(g.Voters[2].Restart(), nil)
+	f.awaitHealth()
+}
+
 func TestHealthOfServerSettings(t *testing.T) {
 	f := newFixture(t, startServer(t))
 	f.update(queue.EnqueueChange{Queue: "big", Message: queue.Message{Payload: []byte(`"` + strings.Repeat("x", 8<<20) + `"`)}})

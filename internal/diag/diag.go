@@ -27,6 +27,8 @@ const (
 	FindingNeedsRecovery = "needs_recovery"   // a writer died inside a commit
 	FindingDamagedIndex  = "damaged_index"    // compaction has found a damaged index object
 	FindingReplicas      = "too_few_replicas" // writes cannot be confirmed
+	FindingAsyncReplicas = "async_replicas"   // the primary has replicas, but writes wait for none
+	FindingNoSentinel    = "no_sentinel"      // the primary works, but no Sentinel answers
 	FindingUnavailable   = "unavailable"      // the store cannot be read
 )
 

@@ -39,6 +39,7 @@ var sentinels = []error{
 // engineFindings lists the findings that do not follow from a store's records.
 var engineFindings = []string{
 	diag.FindingLowSpace, diag.FindingStuckLock, diag.FindingNeedsRecovery, diag.FindingReplicas,
+	diag.FindingAsyncReplicas, diag.FindingNoSentinel,
 }
 
 // generationInName matches the second part of the failed name ID~GENERATION.

@@ -67,7 +67,12 @@ type Process struct {
 // Start starts a role.
 func Start(t testing.TB, role string, args ...string) *Process {
 	t.Helper()
-	cmd := Command(t, role, args...)
+	return StartCommand(t, Command(t, role, args...))
+}
+
+// StartCommand starts a result of Command.
+func StartCommand(t testing.TB, cmd *exec.Cmd) *Process {
+	t.Helper()
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -1,11 +1,13 @@
 package redistest
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest/testrun"
 )
@@ -25,8 +27,16 @@ func startNodes(t testing.TB, n int, o Options, config ...string) (nodes []*Serv
 	o.Config = append(config, o.Config...)
 	for range n {
 		nodes = append(nodes, Start(t, o))
+		o = o.onNextHost()
 	}
 	return nodes
+}
+
+func (o Options) onNextHost() Options {
+	if len(o.Hosts) > 0 {
+		o.Hosts = o.Hosts[1:]
+	}
+	return o
 }
 
 func (s *Server) requireWaitAOF(t testing.TB) {
@@ -39,8 +49,10 @@ func (s *Server) requireWaitAOF(t testing.TB) {
 // StartReplicas starts n replicas of s and waits until they are in sync.
 func (s *Server) StartReplicas(t testing.TB, n int) []*Server {
 	t.Helper()
-	s.requireWaitAOF(t)
-	replicas := startNodes(t, n, s.options, "replicaof 127.0.0.1 "+s.port)
+	if s.Info("aof_enabled") == "1" {
+		s.requireWaitAOF(t)
+	}
+	replicas := startNodes(t, n, s.options.onNextHost(), "replicaof "+s.ip+" "+s.port)
 	awaitSync(t, replicas)
 	return replicas
 }
@@ -67,12 +79,14 @@ func StartSentinel(t testing.TB, o Options) *Group {
 	primary := Start(t, o)
 	g := &Group{Nodes: append([]*Server{primary}, primary.StartReplicas(t, 2)...)}
 	o.sentinel = true
+	o.Hosts = o.Hosts[min(len(g.Nodes), len(o.Hosts)):]
 	o.Config = nil
 	if o.Password != "" {
 		o.Config = []string{fmt.Sprintf("sentinel auth-pass main %q", o.Password)}
 	}
-	g.Voters = startNodes(t, 3, o, "sentinel monitor main 127.0.0.1 "+primary.port+" 2",
-		"sentinel down-after-milliseconds main 1000", "sentinel failover-timeout main 3000", "sentinel parallel-syncs main 2")
+	g.Voters = startNodes(t, 3, o, "sentinel monitor main "+primary.ip+" "+primary.port+" 2",
+		fmt.Sprint("sentinel down-after-milliseconds main ", cmp.Or(o.DownAfter, time.Second).Milliseconds()),
+		"sentinel failover-timeout main 3000", "sentinel parallel-syncs main 2")
 	for _, s := range g.Voters {
 		s.Must(t, "SENTINEL", "DEBUG", "INFO-PERIOD", "300", "PUBLISH-PERIOD", "200", "ASK-PERIOD", "200", "TILT-PERIOD", "1000")
 	}
@@ -88,7 +102,8 @@ func StartSentinel(t testing.TB, o Options) *Group {
 func StartCluster(t testing.TB, o Options) *Group {
 	t.Helper()
 	o.cluster = true
-	all := startNodes(t, 5, o, "cluster-node-timeout 1500", "cluster-replica-validity-factor 0",
+	all := startNodes(t, 5, o, fmt.Sprint("cluster-node-timeout ", cmp.Or(o.DownAfter, 1500*time.Millisecond).Milliseconds()),
+		"cluster-replica-validity-factor 0",
 		"cluster-allow-replica-migration no", "repl-ping-replica-period 1")
 	g := &Group{Nodes: all[:3:3], Voters: all[3:]}
 	primary := all[0]
@@ -130,6 +145,19 @@ func (g *Group) URL(store string) string {
 		return s.url("+cluster", hosts, store) + "&replicas=2"
 	}
 	return s.url("+sentinel", hosts, store) + "&replicas=2&primary=main&sentinel_password=" + url.QueryEscape(s.options.Password)
+}
+
+// SetSentinels changes an option of every Sentinel.
+func (g *Group) SetSentinels(t testing.TB, option, value string) {
+	t.Helper()
+	for _, s := range g.Voters {
+		s.Must(t, "SENTINEL", "SET", "main", option, value)
+	}
+}
+
+// Others returns the nodes other than s.
+func (g *Group) Others(s *Server) []*Server {
+	return slices.DeleteFunc(slices.Clone(g.Nodes), func(node *Server) bool { return node == s })
 }
 
 // Primary waits until one of the nodes is a primary with a replica and returns it.

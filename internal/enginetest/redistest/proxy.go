@@ -15,6 +15,7 @@ type Proxy struct {
 	Addr string
 
 	refuse atomic.Bool
+	drops  atomic.Int64 // calls of DropSilently
 	next   atomic.Pointer[fault]
 }
 
@@ -57,6 +58,10 @@ func (p *Proxy) URL(store string) string { return "redis://" + p.Addr + "?store=
 // Refuse sets whether new connections are closed at once.
 func (p *Proxy) Refuse(on bool) { p.refuse.Store(on) }
 
+// DropSilently discards all further data of the connections that are open now,
+// and leaves them open, like a firewall that has forgotten them.
+func (p *Proxy) DropSilently() { p.drops.Add(1) }
+
 // CutReply lets the next script reach the server and closes its connection in
 // place of the reply. It then closes the returned channel.
 func (p *Proxy) CutReply() <-chan struct{} { return p.DelayRequest(nil) }
@@ -85,10 +90,14 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, addr string) {
 	}
 	defer server.Close()
 	defer context.AfterFunc(ctx, func() { server.Close() })()
+	drops := p.drops.Load()
 	var active atomic.Pointer[fault]
 	go func() {
 		// In both directions, an error only means that the connection has ended.
 		_, _ = io.Copy(writerFunc(func(b []byte) (int, error) {
+			if p.drops.Load() != drops {
+				return len(b), nil
+			}
 			if active.Load() == nil && bytes.Contains(b, []byte("EVALSHA")) {
 				f := p.next.Swap(nil)
 				active.Store(f)
@@ -105,6 +114,9 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, addr string) {
 		_ = server.(*net.TCPConn).CloseWrite() // the server may be gone
 	}()
 	_, _ = io.Copy(writerFunc(func(b []byte) (int, error) {
+		if p.drops.Load() != drops {
+			return len(b), nil
+		}
 		if active.Load() != nil {
 			return 0, net.ErrClosed
 		}

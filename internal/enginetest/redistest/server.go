@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -50,6 +51,11 @@ type Options struct {
 	Config   []string // further lines of the configuration file
 	TLS      bool     // accept only TLS, with a client certificate
 	Password string   // of the default user
+	Hosts    []*Host  // for a Sentinel group's nodes and then its Sentinels; default: loopback
+
+	// DownAfter is how long a group's primary may be silent before it is
+	// replaced. Default: about a second.
+	DownAfter time.Duration
 
 	sentinel, cluster bool
 }
@@ -57,12 +63,13 @@ type Options struct {
 // A Server is one server process and its data directory.
 type Server struct {
 	Addr string
+	Host *Host // nil on loopback
 
-	options            Options
-	dir, port, busPort string
-	tls                *tls.Config
-	cmd                *exec.Cmd
-	exited             chan struct{}
+	options                Options
+	dir, ip, port, busPort string
+	tls                    *tls.Config
+	cmd                    *exec.Cmd
+	exited                 chan struct{}
 }
 
 // Start starts a server that is killed when the test ends. It skips the test,
@@ -96,8 +103,12 @@ func Launch(dir string, o Options) (s *Server, err error) {
 	for range 5 { // the port may be taken
 		// Below the ephemeral range, so that no client takes it during a restart.
 		port := 10000 + 2*rand.IntN(11000)
-		s = &Server{options: o, dir: dir, port: strconv.Itoa(port), busPort: strconv.Itoa(port + 1)}
-		s.Addr = "127.0.0.1:" + s.port
+		s = &Server{options: o, dir: dir, ip: "127.0.0.1", port: strconv.Itoa(port), busPort: strconv.Itoa(port + 1)}
+		if len(o.Hosts) > 0 {
+			s.Host = o.Hosts[0]
+			s.ip = s.Host.IP
+		}
+		s.Addr = s.ip + ":" + s.port
 		if err = s.configure(); err != nil {
 			return nil, err
 		}
@@ -112,7 +123,10 @@ func (s *Server) path(name string) string { return filepath.Join(s.dir, name) }
 
 func (s *Server) configure() (err error) {
 	o := s.options
-	lines := []string{"bind 127.0.0.1", "port " + s.port}
+	lines := []string{"bind " + s.ip, "port " + s.port}
+	if s.Host != nil {
+		lines = append(lines, "protected-mode no")
+	}
 	if !o.sentinel {
 		lines = append(lines, `save ""`, "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0", fmt.Sprintf("masterauth %q", o.Password))
 	}
@@ -143,6 +157,7 @@ func (s *Server) Restart() error {
 	if s.options.sentinel {
 		cmd.Args = append(cmd.Args, "--sentinel")
 	}
+	s.Host.Enter(cmd)
 	r, w, err := os.Pipe()
 	if err != nil {
 		return err
@@ -181,6 +196,21 @@ func (s *Server) Kill() {
 		_ = s.cmd.Process.Kill() // it may have exited
 		<-s.exited
 	}
+}
+
+// Shutdown stops the server as a service manager does, and waits for it to exit.
+func (s *Server) Shutdown(t testing.TB) {
+	t.Helper()
+	for start := time.Now(); time.Since(start) < waitTimeout; {
+		// A server ignores the signal while it writes its first append-only file.
+		_ = s.cmd.Process.Signal(syscall.SIGTERM) // it may have exited
+		select {
+		case <-s.exited:
+			return
+		case <-time.After(time.Second):
+		}
+	}
+	t.Fatalf("%s did not shut down", s.Addr)
 }
 
 // PID returns the server's process ID.

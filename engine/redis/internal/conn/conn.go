@@ -29,11 +29,12 @@ type Conn struct {
 	config Config
 	ctx    context.Context // done once Close was called
 	cancel context.CancelFunc
-	active sync.WaitGroup // calls and the subscriber
+	active sync.WaitGroup // calls, the subscriber and the watcher
 
 	current    atomic.Pointer[session]
-	connecting chan struct{} // a lock for seeds and for replacing current
-	seeds      []string
+	connecting chan struct{} // a lock for replacing current
+	seeds      *seedList     // used in a cluster; shared with the probe
+	sentinels  *watcher      // nil without Sentinel; shared with the probe
 
 	mu      sync.Mutex
 	idle    []operation          // the last operation of each free lane
@@ -44,14 +45,18 @@ type Conn struct {
 // Open connects without retrying and without writing. Its errors wrap
 // queue.ErrUnavailable, ErrUnsafe, ErrInvalid or ErrDenied.
 func Open(ctx context.Context, config Config) (*Conn, error) {
-	c := &Conn{config: config, seeds: slices.Clone(config.addrs), connecting: make(chan struct{}, 1), poll: pollInterval}
+	c := &Conn{config: config, seeds: &seedList{addrs: slices.Clone(config.addrs)}, connecting: make(chan struct{}, 1), poll: pollInterval}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	if config.topology == sentinel {
+		c.sentinels = c.watchSentinels()
+	}
 	if _, err := c.session(ctx); err != nil {
+		c.Close()
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		return nil, classify(err)
 	}
-	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c, nil
 }
 
@@ -91,6 +96,7 @@ func (c *Conn) session(ctx context.Context) (*session, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)() // a closed watcher reports nothing
 	select {
 	case c.connecting <- struct{}{}:
 		defer func() { <-c.connecting }()
@@ -123,7 +129,7 @@ func (c *Conn) retry(ctx context.Context, attempt func(*session) error) error {
 	for delay := minBackoff; ctx.Err() == nil; delay = min(2*delay, maxBackoff) {
 		s, err := c.session(ctx)
 		if err == nil {
-			err = attempt(s)
+			err = s.explain(attempt(s))
 		}
 		switch {
 		case err == nil:
@@ -132,6 +138,8 @@ func (c *Conn) retry(ctx context.Context, attempt func(*session) error) error {
 			return classify(err)
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case c.ctx.Err() != nil:
+			return queue.ErrClosed
 		case s != nil && !stillPrimary(err):
 			s.close()
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -89,6 +90,7 @@ func TestUnsafeSettings(t *testing.T) {
 		"appendonly no":                              "appendonly yes",
 		"appendfsync everysec":                       "appendfsync always",
 		"no-appendfsync-on-rewrite yes":              "no-appendfsync-on-rewrite no",
+		"replica-read-only no":                       "replica-read-only yes",
 		"maxmemory-policy volatile-lru":              "noeviction",
 		`rename-command CONFIG ""`:                   "config|get",
 		"user default on nopass ~* &* +@all -config": "config|get",
@@ -237,6 +239,35 @@ func TestAtMostOnce(t *testing.T) {
 			f.Must(t, "REPLICAOF", "NO", "ONE")
 			mustAdd(t, c, 1, 2)
 		},
+		"primary becomes a replica before a read": func(t *testing.T, c *Conn, f fixture) {
+			f.Must(t, "REPLICAOF", "127.0.0.1", "1")
+			c.config.Timeout = time.Nanosecond
+			_, err := c.Read(t.Context(), add(c, 0))
+			wantError(t, err, queue.ErrUnavailable, "is a replica")
+			c.config.Timeout = time.Minute
+			f.Must(t, "REPLICAOF", "NO", "ONE")
+			mustAdd(t, c, 1, 2)
+		},
+		"connection is dropped silently": func(t *testing.T, c *Conn, f fixture) {
+			c.current.Load().timeout = 100 * time.Millisecond
+			f.DropSilently()
+			mustAdd(t, c, 1, 2)
+		},
+		"connection is dropped silently under impatient callers": func(t *testing.T, c *Conn, f fixture) {
+			if _, err := c.Read(t.Context(), add(c, 0)); err != nil { // starts pipelining
+				t.Fatal(err)
+			}
+			dropped := c.current.Load()
+			dropped.timeout = time.Second
+			f.DropSilently()
+			redistest.Await(t, "the session to end", func() bool {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+				defer cancel()
+				_, _ = c.Read(ctx, add(c, 0)) // times out
+				return dropped.ctx.Err() != nil
+			})
+			mustAdd(t, c, 1, 2)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := redistest.Start(t, redistest.Options{})
@@ -260,25 +291,6 @@ func TestLoading(t *testing.T) {
 	wantError(t, failToAdd(t, c, 10), queue.ErrUnavailable, "LOADING")
 	s.Must(t, "CONFIG", "SET", "key-load-delay", "0")
 	mustAdd(t, c, 1, 2)
-}
-
-// The old primary keeps serving, and the new one has other settings.
-func TestReplicatedClientFollowsSentinel(t *testing.T) {
-	t.Parallel()
-	g := redistest.StartSentinel(t, redistest.Options{})
-	g.Voters[0].Kill()
-	g.Voters[1].Kill()
-	last := g.Voters[2]
-	last.Must(t, "ACL", "SETUSER", "u", "on", ">p", "+sentinel|get-master-addr-by-name")
-	c := open(t, strings.Replace(g.URL("s"), "sentinel_password=", "sentinel_username=u&sentinel_password=p", 1))
-
-	host, port, _ := net.SplitHostPort(redistest.Start(t, redistest.Options{Config: []string{"appendfsync no"}}).Addr)
-	last.Must(t, "SENTINEL", "REMOVE", "main")
-	last.Must(t, "SENTINEL", "MONITOR", "main", host, port, "2")
-	redistest.Await(t, "the client to refuse the new primary", func() bool {
-		_, err := c.Read(t.Context(), add(c, 0))
-		return errors.Is(err, queue.ErrUnsafe)
-	})
 }
 
 func addConcurrently(t testing.TB, c *Conn, callers, each int) {
@@ -343,6 +355,62 @@ func TestReplicatedAnswers(t *testing.T) {
 	writer.config.Timeout = time.Minute
 	wantResolved(t, writer, uncertain, 2)
 	mustAdd(t, writer, 0, 2)
+}
+
+func TestReplicatedWithoutWaitAOF(t *testing.T) {
+	t.Parallel()
+	redistest.Start(t, redistest.Options{}).StartReplicas(t, 0) // skips if there is no such command
+	s := redistest.Start(t, redistest.Options{Config: []string{`rename-command WAITAOF ""`}})
+	s.StartReplicas(t, 1)
+	c, err := tryOpen(t, s.URL("s")+"&replicas=1&timeout=1m")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantError(t, failToAdd(t, c, 10), queue.ErrUnsafe, "confirm=memory")
+}
+
+func TestConfirmationInMemory(t *testing.T) {
+	t.Parallel()
+	s := redistest.Start(t, redistest.Options{Config: []string{"appendonly no"}})
+	replica := s.StartReplicas(t, 1)[0]
+	url := s.URL("s") + "&replicas=1&confirm=memory"
+	_, err := tryOpen(t, url)
+	wantError(t, err, queue.ErrUnsafe, "accept_data_loss")
+
+	c := open(t, url+"&accept_data_loss=true")
+	replica.Must(t, "CLIENT", "PAUSE", "600000", "WRITE")
+	c.current.Load().timeout = 300 * time.Millisecond
+	wantError(t, failToAdd(t, c, 0), queue.ErrUncertain, "")
+	replica.Must(t, "CLIENT", "UNPAUSE")
+	mustAdd(t, c, 1, 2)
+	if got := replica.Must(t, "GET", c.Key("n")); got != "2" {
+		t.Errorf("the replica has %v, want 2", got)
+	}
+}
+
+func TestSubscriberReplacesDroppedConnection(t *testing.T) {
+	t.Parallel()
+	s := redistest.Start(t, redistest.Options{})
+	p := redistest.NewProxy(t, s.Addr)
+	c := open(t, p.URL("s"))
+	c.poll = time.Hour
+	c.config.Timeout = time.Second // for the subscriber's connection
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	checks := 0
+	err := c.Wait(ctx, nil, func() (bool, time.Duration, error) {
+		if checks++; checks == 2 { // each new subscription causes a check
+			redistest.Await(t, "a healthy subscriber to outlive several checks of its own", func() bool {
+				clients := fmt.Sprint(s.Must(t, "CLIENT", "LIST", "TYPE", "pubsub"))
+				return regexp.MustCompile(` age=([2-9]|\d\d+) `).MatchString(clients)
+			})
+			p.DropSilently()
+		}
+		return checks > 2, 0, nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
 }
 
 func TestWait(t *testing.T) {

@@ -11,6 +11,17 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// errSilent is part of the error for a server that does not reply in time.
+var errSilent = errors.New("does not answer")
+
+// worse returns the error of two attempts that tells the user more.
+func worse(first, second error) error {
+	if first == nil || second != nil && !transient(second) {
+		return second
+	}
+	return first
+}
+
 // code returns the first word of an error reply, or "" for any other error.
 func code(err error) string {
 	reply, ok := errors.AsType[*valkey.ValkeyError](err)
@@ -74,7 +85,13 @@ func ScriptFailed(err error) bool {
 
 // handshakeError explains a failed handshake. It omits the server's text, which
 // can quote the arguments of AUTH.
-func handshakeError(addr string, err error) error {
+func handshakeError(addr string, secure bool, err error) error {
+	if errors.Is(err, errSilent) {
+		if secure { // a server without TLS waits for the rest of a command
+			return fmt.Errorf("%w, or needs redis:// in place of rediss://", err)
+		}
+		return err
+	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%s: %w; check tls_ca and tls_server_name: %w", addr, err, queue.ErrDenied)
 	}

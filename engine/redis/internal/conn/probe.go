@@ -2,7 +2,6 @@ package conn
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +19,7 @@ const (
 // does not queue behind a WAITAOF, and its timeouts put no mutation in doubt.
 // Call NewProbe before c is used.
 func (c *Conn) NewProbe() *Conn {
-	probe := &Conn{config: c.config, seeds: slices.Clone(c.seeds), connecting: make(chan struct{}, 1), poll: c.poll}
+	probe := &Conn{config: c.config, seeds: c.seeds, sentinels: c.sentinels, connecting: make(chan struct{}, 1), poll: c.poll}
 	probe.config.Timeout = min(c.config.Timeout, probeTimeout)
 	probe.ctx, probe.cancel = context.WithCancel(context.Background())
 	return probe
@@ -29,6 +28,9 @@ func (c *Conn) NewProbe() *Conn {
 // ServerState describes whether the primary can accept and confirm changes.
 type ServerState struct {
 	Addr string
+
+	// NoSentinel says why the primary is used although no Sentinel names it.
+	NoSentinel error
 
 	// The server's reasons to refuse a change. At most one is set.
 	LacksReplicas bool   // because of min-replicas-to-write
@@ -48,6 +50,9 @@ var noChange = NewScript(`return 1`)
 func (c *Conn) Inspect(ctx context.Context) (state ServerState, err error) {
 	err = c.retry(ctx, func(s *session) error {
 		state = ServerState{Addr: s.addr}
+		if c.sentinels != nil {
+			state.NoSentinel = c.sentinels.unconfirmed()
+		}
 		_, err := c.eval(ctx, s, Call{Script: noChange}, modeRun, operation{})
 		switch code(err) {
 		case "NOREPLICAS":

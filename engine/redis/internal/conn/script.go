@@ -67,11 +67,17 @@ func (c *Conn) eval(ctx context.Context, s *session, call Call, m mode, op opera
 		call.Keys, []string{c.Key("op:" + op.lane), c.channel()},
 		call.Args, []string{string(m), strconv.FormatInt(op.sequence, 10), strconv.FormatInt(op.expires, 10)},
 	)
-	reply, err := s.do(ctx, command...).ToMessage()
+	send := func() (valkey.ValkeyMessage, error) {
+		if m == modeRead {
+			return s.read(ctx, command...)
+		}
+		return s.do(ctx, command...).ToMessage()
+	}
+	reply, err := send()
 	if code(err) == "NOSCRIPT" {
 		command[0] = "EVAL"
 		command[1] = source
-		reply, err = s.do(ctx, command...).ToMessage()
+		reply, err = send()
 	}
 	if valkey.IsValkeyNil(err) {
 		err = nil

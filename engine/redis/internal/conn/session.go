@@ -3,7 +3,10 @@ package conn
 import (
 	"context"
 	"crypto/tls"
+	"errors"
+	"fmt"
 	"net"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -18,31 +21,33 @@ type session struct {
 	client  valkey.Client
 	timeout time.Duration // for one exchange
 
-	ctx   context.Context // done when the session has ended
-	close context.CancelFunc
+	ctx context.Context // done when the session has ended
+	end context.CancelCauseFunc
 
 	clockOffset int64       // server clock minus local clock, in milliseconds
 	replicated  atomic.Bool // the replicas have confirmed a write
+	probing     atomic.Bool // a PING follows an abandoned exchange
 }
 
 // dial connects and authenticates. ctx limits only that.
-func (c *Conn) dial(ctx context.Context, addr string, auth credentials, db int) (*session, error) {
-	s := &session{addr: addr, timeout: c.config.Timeout / 2}
+func dial(ctx context.Context, config Config, addr string, auth credentials, db int) (*session, error) {
+	s := &session{addr: addr, timeout: config.Timeout / 2}
 	dialer := net.Dialer{Timeout: s.timeout}
 	socket, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	s.ctx, s.close = context.WithCancel(context.Background())
+	s.ctx, s.end = context.WithCancelCause(context.Background())
 	context.AfterFunc(s.ctx, func() { socket.Close() })
-	defer context.AfterFunc(ctx, s.close)()
+	defer context.AfterFunc(ctx, s.expire)()
+	defer time.AfterFunc(s.timeout, s.expire).Stop()
 
 	stream := socket
-	if config := c.config.TLS.Clone(); config != nil {
-		if config.ServerName == "" {
-			config.ServerName, _, _ = net.SplitHostPort(addr)
+	if secure := config.TLS.Clone(); secure != nil {
+		if secure.ServerName == "" {
+			secure.ServerName, _, _ = net.SplitHostPort(addr)
 		}
-		stream = tls.Client(socket, config)
+		stream = tls.Client(socket, secure)
 	}
 	var used atomic.Bool
 	s.client, err = valkey.NewClient(valkey.ClientOption{
@@ -71,22 +76,86 @@ func (c *Conn) dial(ctx context.Context, addr string, auth credentials, db int) 
 	}
 	if err != nil {
 		s.close()
-		return nil, handshakeError(addr, err)
+		return nil, handshakeError(addr, config.TLS != nil, s.explain(err))
 	}
 	return s, nil
 }
 
+func (s *session) close() { s.end(nil) }
+
+// expire ends a session whose server is silent.
+func (s *session) expire() { s.end(s.silent()) }
+
+func (s *session) silent() error {
+	return fmt.Errorf("%s %w; it is stopped, overloaded or cut off", s.addr, errSilent)
+}
+
+// explain replaces an error of the socket by the reason why it was closed.
+func (s *session) explain(err error) error {
+	if err == nil || code(err) != "" || !transient(err) {
+		return err
+	}
+	if cause := context.Cause(s.ctx); cause != nil && cause != context.Canceled {
+		return cause
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+		return s.silent()
+	}
+	return err
+}
+
 // do sends one command. It ends the session if the reply takes too long.
 func (s *session) do(ctx context.Context, command ...string) valkey.ValkeyResult {
-	defer time.AfterFunc(s.timeout, s.close).Stop()
+	defer s.finish(ctx, time.AfterFunc(s.timeout, s.expire))
 	return s.client.Do(ctx, s.client.B().Arbitrary(command...).Build())
 }
 
-// monitor calls healthy periodically and ends the session when it returns false.
-func (s *session) monitor(healthy func() bool) {
-	for sleep(s.ctx, pollInterval) && healthy() {
+// doAll is like do for several commands in one round trip.
+func (s *session) doAll(ctx context.Context, commands ...[]string) []valkey.ValkeyResult {
+	built := make([]valkey.Completed, len(commands))
+	for i, command := range commands {
+		built[i] = s.client.B().Arbitrary(command...).Build()
 	}
-	s.close()
+	defer s.finish(ctx, time.AfterFunc(s.timeout, s.expire))
+	return s.client.DoMulti(ctx, built...)
+}
+
+// finish stops the timer of an exchange. If the caller gave up first, a PING
+// takes over. Otherwise callers with short deadlines would keep using a
+// connection that the network has dropped.
+func (s *session) finish(ctx context.Context, timer *time.Timer) {
+	timer.Stop()
+	if ctx.Err() == nil || s.probing.Swap(true) {
+		return
+	}
+	go func() {
+		defer s.probing.Store(false)
+		if s.do(context.Background(), "PING").NonValkeyError() != nil {
+			s.close()
+		}
+	}()
+}
+
+// read is like do, but fails if the server has become a replica. A replica runs
+// read-only scripts on data of any age. HELLO needs no permission.
+func (s *session) read(ctx context.Context, command ...string) (valkey.ValkeyMessage, error) {
+	replies := s.doAll(ctx, command, []string{"HELLO"})
+	hello, _ := replies[1].AsMap() // empty if the connection has ended
+	role := hello["role"]
+	if name, _ := role.ToString(); name == "replica" {
+		return valkey.ValkeyMessage{}, notPrimary(s)
+	}
+	return replies[0].ToMessage()
+}
+
+// keepAlive ends a session that only listens, once its server is silent or has
+// become a replica.
+func (s *session) keepAlive() {
+	for sleep(s.ctx, s.timeout) {
+		if _, err := s.read(s.ctx, "PING"); err != nil && code(err) == "" {
+			s.close()
+		}
+	}
 }
 
 // sleep reports whether d passed before ctx was done.

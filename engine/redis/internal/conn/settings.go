@@ -12,14 +12,18 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// durableSettings make the server fsync every write before it replies.
+// durableSettings make the server fsync every write before it replies, and
+// refuse writes once it has become a replica.
 var durableSettings = []struct{ name, value string }{
 	{"appendonly", "yes"},
 	{"appendfsync", "always"},
 	{"no-appendfsync-on-rewrite", "no"},
+	{"replica-read-only", "yes"},
 }
 
 const optOut = "add accept_data_loss=true to the URL"
+
+const weakerConfirmation = "the weaker confirm=memory in the URL"
 
 func unsafe(s *session, format string, args ...any) error {
 	return fmt.Errorf("%w: %s %s", queue.ErrUnsafe, s.addr, fmt.Sprintf(format, args...))
@@ -39,8 +43,8 @@ func (c *Conn) check(ctx context.Context, s *session) error {
 	switch {
 	case version[0] < 7:
 		return unsafe(s, "is version %q; use Redis 7.0 or later, or Valkey", info["redis_version"])
-	case c.config.Replicas > 0 && slices.Compare(version, []int{7, 2}) < 0:
-		return unsafe(s, "has no WAITAOF; replicas=%d requires Redis 7.2 or later, or Valkey", c.config.Replicas)
+	case c.config.Replicas > 0 && !c.config.InMemory && slices.Compare(version, []int{7, 2}) < 0:
+		return unsafe(s, "has no WAITAOF; replicas=%d requires Redis 7.2 or later, or Valkey, or %s", c.config.Replicas, weakerConfirmation)
 	case info["role"] != "master":
 		return notPrimary(s)
 	case info["maxmemory_policy"] != "noeviction":
@@ -110,7 +114,7 @@ func checkPersistence(ctx context.Context, s *session) error {
 		}
 	}
 	if changes != nil {
-		return unsafe(s, "can lose confirmed writes in a crash; set %s, or %s", strings.Join(changes, " and "), optOut)
+		return unsafe(s, "can lose confirmed writes in a crash or failover; set %s, or %s", strings.Join(changes, " and "), optOut)
 	}
 	return nil
 }

@@ -35,7 +35,8 @@ type credentials struct{ username, password string }
 // Config is a parsed URL. The exported fields may be changed before [Open].
 type Config struct {
 	Store          string        // the hash tag of all keys
-	Replicas       int           // replicas that must fsync each mutation; -1 if not stated
+	Replicas       int           // replicas that must confirm each mutation; -1 if not stated
+	InMemory       bool          // they confirm on receipt (WAIT), not after fsync (WAITAOF)
 	AcceptDataLoss bool          // do not check the persistence settings
 	Timeout        time.Duration // how long a call keeps trying; one exchange may take half of it
 	TLS            *tls.Config   // nil for plain TCP
@@ -131,7 +132,7 @@ func (c *Config) parseQuery(query string) error {
 	if err != nil {
 		return badURL("percent-encode %% and ; in parameters")
 	}
-	known := []string{"store", "replicas", "accept_data_loss", "timeout"}
+	known := []string{"store", "replicas", "confirm", "accept_data_loss", "timeout"}
 	if c.topology == sentinel {
 		known = append(known, "primary", "sentinel_username", "sentinel_password")
 	}
@@ -159,6 +160,11 @@ func (c *Config) parseQuery(query string) error {
 			if err != nil || c.Replicas < 0 {
 				return badURL("replicas must be a number, 0 or more")
 			}
+		case "confirm":
+			c.InMemory = value == "memory"
+			if !c.InMemory && value != "fsync" {
+				return badURL("confirm must be fsync or memory")
+			}
 		case "accept_data_loss":
 			c.AcceptDataLoss, err = strconv.ParseBool(value)
 			if err != nil {
@@ -170,6 +176,9 @@ func (c *Config) parseQuery(query string) error {
 				return badURL("timeout must be a positive duration such as 10s")
 			}
 		}
+	}
+	if c.InMemory && c.Replicas < 1 {
+		return badURL("confirm=memory says how replicas confirm a change; add replicas=N with N of 1 or more")
 	}
 	c.sentinelAuth = credentials{q.Get("sentinel_username"), q.Get("sentinel_password")}
 	c.primary = q.Get("primary")

@@ -41,6 +41,8 @@ func TestBadURL(t *testing.T) {
 		"redis://h?store=a&store=b":                     "twice",
 		"redis://h?store={a}":                           "store",
 		"redis://h?replicas=-1":                         "replicas",
+		"redis://h?replicas=1&confirm=disk":             "fsync or memory",
+		"redis://h?confirm=memory":                      "replicas=N",
 		"redis://h?timeout=0":                           "timeout",
 		"redis://h?accept_data_loss":                    "accept_data_loss",
 		"rediss://h?tls_ca=url.go":                      "tls_ca",

@@ -73,12 +73,13 @@ func (c *Conn) subscribe() {
 		return
 	}
 	// A separate connection, because servers limit a subscriber's output buffer.
-	s, err := c.dial(c.ctx, primary.addr, c.config.auth, 0)
+	s, err := dial(c.ctx, c.config, primary.addr, c.config.auth, 0)
 	if err != nil {
 		return
 	}
 	defer s.close()
 	defer context.AfterFunc(primary.ctx, s.close)()
+	go s.keepAlive()
 	// Anything may have changed while there was no subscription.
 	ctx := valkey.WithOnSubscriptionHook(c.ctx, func(valkey.PubSubSubscription) {
 		c.wake(func(*waiter) bool { return true })

@@ -29,6 +29,10 @@ func TestMain(m *testing.M) {
 // runClient enqueues and works until its stdin is closed, and prints events.
 func runClient(args []string) error {
 	url, name := args[0], args[1]
+	pause, err := time.ParseDuration(args[2])
+	if err != nil {
+		return err
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -42,7 +46,10 @@ func runClient(args []string) error {
 		return err
 	}
 	defer store.Close()
-	r := &recorder{Store: store, emit: func(e event) { _ = json.NewEncoder(os.Stdout).Encode(e) }}
+	r := &recorder{Store: store, emit: func(e event) {
+		e.At = time.Now()
+		_ = json.NewEncoder(os.Stdout).Encode(e)
+	}}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop()
@@ -53,7 +60,7 @@ func runClient(args []string) error {
 				// No worker serves "backlog", so its messages must outlast every fault.
 				r.try(ctx, enqueue("work", id+"a"), enqueue("work", id+"b"), enqueue("backlog", id+"c"))
 				r.ackLate(ctx, id)
-				time.Sleep(20 * time.Millisecond)
+				time.Sleep(pause)
 			}
 		})
 	}
@@ -130,7 +137,7 @@ func (r *recorder) record(changes []queue.Change, outcomes []queue.Applied, err 
 		enqueueKind, ackKind = "", maybeAcked
 		r.uncertain.Store(u, changes)
 		r.emit(event{Kind: outage})
-	case errors.Is(err, queue.ErrUnavailable):
+	case errors.Is(err, queue.ErrUnavailable), errors.Is(err, queue.ErrReplaced):
 		r.emit(event{Kind: outage})
 	case errors.Is(err, queue.ErrStale):
 		r.emit(event{Kind: stale})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"example.com/holdfast/engine/redis"
@@ -42,17 +41,21 @@ func (l *load) crash(g *redistest.Group) {
 // that are waiting in its sockets, unaware of the failover.
 func (l *load) freeze(g *redistest.Group) {
 	old := g.Primary(l.t)
-	must(l.t, syscall.Kill(old.PID(), syscall.SIGSTOP))
-	rest := redistest.Group{Nodes: slices.DeleteFunc(slices.Clone(g.Nodes), func(s *redistest.Server) bool { return s == old })}
+	thaw := old.Freeze(l.t)
+	rest := redistest.Group{Nodes: g.Others(old)}
 	rest.Primary(l.t)
-	must(l.t, syscall.Kill(old.PID(), syscall.SIGCONT))
+	thaw()
 }
 
-func startGroup(t *testing.T, topology string) *redistest.Group {
+func needGroup(t *testing.T) {
 	if testing.Short() || testrun.RaceDetector() && !testrun.Exhaustive() {
 		t.Skip("starts five or six servers")
 	}
 	t.Parallel()
+}
+
+func startGroup(t *testing.T, topology string) *redistest.Group {
+	needGroup(t)
 	if topology == "cluster" {
 		return redistest.StartCluster(t, secure(t))
 	}
@@ -69,10 +72,10 @@ func TestReplicatedFailover(t *testing.T) {
 			if !errors.Is(err, queue.ErrUnsafe) {
 				t.Errorf("Open without replicas=N: got %v, want ErrUnsafe", err)
 			}
-			faults := []func(*redistest.Group){l.crash, l.freeze}
+			turns := []func(*redistest.Group){l.crash, l.freeze}
 			l.survive(func() {
-				faults[0](g)
-				slices.Reverse(faults)
+				turns[0](g)
+				slices.Reverse(turns)
 			})
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // The kinds of event. An enqueue with an unknown outcome has none.
@@ -29,6 +30,7 @@ type event struct {
 	Kind, ID   string
 	Fence      uint64
 	Generation string
+	At         time.Time // zero for the test's own calls
 	process    int
 }
 
@@ -54,6 +56,21 @@ func (l *ledger) count(kind string, processes ...int) (n int) {
 		}
 	}
 	return n
+}
+
+// longestPause returns the longest time between two confirmed enqueues.
+func (l *ledger) longestPause() (longest time.Duration) {
+	var times []time.Time
+	for _, e := range l.events {
+		if e.Kind == enqueued {
+			times = append(times, e.At)
+		}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	for i := 1; i < len(times); i++ {
+		longest = max(longest, times[i].Sub(times[i-1]))
+	}
+	return longest
 }
 
 // violations returns the IDs that break each promise, given a drained store.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/internal/crashtest/reexec"
@@ -16,7 +17,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A load is a new store and three client processes, which are never restarted.
+// A load is a new store and its client processes, which are never restarted.
 type load struct {
 	ledger
 	t       *testing.T
@@ -32,28 +33,50 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// startLoad starts three busy clients with a short timeout.
 func startLoad(t *testing.T, url string) *load {
+	t.Helper()
+	l := newLoad(t, url)
+	for range 3 {
+		l.addClient(nil, url+"&timeout=1s", 20*time.Millisecond)
+	}
+	l.awaitProgress()
+	return l
+}
+
+func newLoad(t *testing.T, url string) *load {
 	t.Helper()
 	store, err := redis.Create(t.Context(), url+"&timeout=1m", nil)
 	must(t, err)
 	t.Cleanup(func() { store.Close() })
 	l := &load{t: t}
 	l.store = &recorder{Store: store, emit: l.add}
-	for i := range 3 {
-		p := reexec.Start(t, "client", url+"&timeout=1s", fmt.Sprint(i))
-		l.clients = append(l.clients, p)
-		l.readers.Go(func() {
-			for p.Out.Scan() {
-				e := event{process: i}
-				if err := json.Unmarshal(p.Out.Bytes(), &e); err != nil {
-					panic(err)
-				}
-				l.add(e)
-			}
-		})
-	}
-	l.awaitProgress()
 	return l
+}
+
+// addClient starts a client whose producers pause after every four messages.
+func (l *load) addClient(host *redistest.Host, url string, pause time.Duration) {
+	i := len(l.clients)
+	cmd := reexec.Command(l.t, "client", url, fmt.Sprint(i), pause.String())
+	host.Enter(cmd)
+	p := reexec.StartCommand(l.t, cmd)
+	l.clients = append(l.clients, p)
+	l.readers.Go(func() {
+		for p.Out.Scan() {
+			e := event{process: i}
+			if err := json.Unmarshal(p.Out.Bytes(), &e); err != nil {
+				panic(err)
+			}
+			l.add(e)
+		}
+	})
+}
+
+func (l *load) stopClients() {
+	for _, p := range l.clients {
+		p.In.Close()
+	}
+	l.readers.Wait()
 }
 
 // await waits for n more events of a kind.
@@ -82,10 +105,7 @@ func (l *load) awaitProgress() {
 // finish stops the clients, drains and verifies the store, and checks the ledger.
 func (l *load) finish() map[string][]string {
 	t, ctx := l.t, l.t.Context()
-	for _, p := range l.clients {
-		p.In.Close()
-	}
-	l.readers.Wait()
+	l.stopClients()
 	for _, p := range l.clients {
 		must(t, p.Cmd.Wait())
 	}
@@ -132,8 +152,13 @@ func (l *load) survive(fault func()) {
 		fault()
 		l.awaitProgress()
 	}
-	for name, ids := range l.finish() {
-		l.t.Errorf("%s: %d messages, such as %s", name, len(ids), ids[0])
+	wantNone(l.t, l.finish())
+}
+
+func wantNone(t *testing.T, violations map[string][]string) {
+	t.Helper()
+	for name, ids := range violations {
+		t.Errorf("%s: %d messages, such as %s", name, len(ids), ids[0])
 	}
 }
 
