@@ -143,7 +143,7 @@ type trial struct {
 func (t *trial) row() string {
 	n := t.full.messages
 	empty := t.empty.mean()
-	row := fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f | %.2fx | %.1f | %.0f | %.1fx | %.0f | %.0f | %.0f | %.0f |", t.name, n,
+	row := fmt.Sprintf("| %s | %.0f | %.1f | %.0f | %.0f | %.2fx | %.1f | %.0f | %.1fx | %.0f | %.0f | %.0f | %.0f |", t.name, n,
 		t.full.written/n/1024, t.full.device/n/1024, t.garbage/n/1024, t.full.mean()/empty, empty*1000,
 		t.full.longest*1000, t.openSeconds/empty, t.residentKiB/1024, t.collected/(1<<20), t.limit/(1<<20), t.collectHold*1000)
 	return strings.ReplaceAll(row, "NaN", "–")
@@ -227,10 +227,7 @@ func (t *trial) measureCollect(ctx context.Context, s queue.Store) error {
 	if err := errors.Join(err, statusErr); err != nil {
 		return err
 	}
-	live := 0
-	if t.retained {
-		live = t.depth * recordBytes
-	}
+	live := t.depth * t.extraBytes
 	for _, q := range status.Queues {
 		live += recordBytes + int(q.Unacked()+q.Failed)*(recordBytes+len(payload))
 	}

@@ -20,7 +20,10 @@ func TestMain(m *testing.M) {
 
 func TestShapesBuildTheirBacklog(t *testing.T) {
 	type counts struct{ pending, processing, failed uint64 }
-	special := map[string]counts{"processing": {0, 200, 0}, "failed": {0, 0, 200}, "drained-queues": {}, "end-of-drain": {2, 0, 0}}
+	special := map[string]counts{
+		"processing": {0, 200, 0}, "failed": {0, 0, 200}, "drained-queues": {}, "end-of-drain": {2, 0, 0},
+		"retained": {}, "unique-keys": {}, "idle-groups": {}, "limited-groups": {200, 200, 0},
+	}
 	for _, sh := range shapes {
 		s := memory.New(nil)
 		err := sh.fill(t.Context(), s, 200, 100)
@@ -30,7 +33,7 @@ func TestShapesBuildTheirBacklog(t *testing.T) {
 			got = counts{got.pending + q.Pending, got.processing + q.Processing, got.failed + q.Failed}
 		}
 		want, ok := special[sh.name]
-		if !ok && !sh.retained {
+		if !ok {
 			want.pending = 200
 		}
 		if err := errors.Join(err, statusErr); err != nil || got != want {

@@ -9,10 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
-const mainQueue = "q"
+const (
+	mainQueue = "q"
+	day       = 24 * time.Hour
+)
 
 var payload = []byte(`"` + strings.Repeat("x", 510) + `"`)
 
@@ -30,16 +34,30 @@ type shape struct {
 	settle func(queue.Receipt) queue.Change
 	leased bool
 
-	drained  bool // all but the last hundredth is acked after the fill
-	retained bool // each acked message leaves a record
+	settings queue.Settings // of mainQueue
+	retries  int            // failed attempts of each message before settle
+	paused   bool           // the group of each message in the backlog is paused
+	drained  bool           // all but the last hundredth is acked after the fill
+
+	// extraBytes is a lower bound for what the store keeps for each message of the
+	// backlog, besides the record and payload of a live or failed one.
+	extraBytes int
 }
 
 func ownKey(i int, m *queue.Message)       { m.Key = "chat-" + strconv.Itoa(i) }
 func spread(i int, c *queue.EnqueueChange) { c.Queue = "q" + strconv.Itoa(i/10) }
 func ack(r queue.Receipt) queue.Change     { return queue.AckChange{Receipt: r} }
 
+func ownGroup(i int, c *queue.EnqueueChange) { c.Message.Group = "tenant-" + strconv.Itoa(i) }
+
+// retryNow has an error long enough to fill the bytes of a history.
+func retryNow(r queue.Receipt) queue.Change {
+	cause := strings.Repeat("e", rules.MaxHistoryBytes/rules.MaxHistory)
+	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Cause: cause, MaxFailures: 1000}}
+}
+
 func retry(r queue.Receipt) queue.Change {
-	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: 24 * time.Hour, Cause: "dial tcp: network is unreachable"}}
+	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: day, Cause: "dial tcp: network is unreachable", MaxFailures: 1000}}
 }
 
 var shapes = []shape{
@@ -48,7 +66,7 @@ var shapes = []shape{
 	{name: "key-each", message: ownKey},
 	{name: "random-ids", message: func(_ int, m *queue.Message) { m.ID = rand.Text() }},
 	{name: "random-ids-and-keys", message: func(_ int, m *queue.Message) { m.ID, m.Key = rand.Text(), rand.Text() }},
-	{name: "scheduled", backlog: func(_ int, c *queue.EnqueueChange) { c.Message.Delay = 24 * time.Hour }},
+	{name: "scheduled", backlog: func(_ int, c *queue.EnqueueChange) { c.Message.Delay = day }},
 	{name: "all-due-at-once", backlog: func(_ int, c *queue.EnqueueChange) { c.Message.Delay = time.Millisecond }},
 	{name: "retried", settle: retry},
 	{name: "processing", leased: true},
@@ -57,8 +75,13 @@ var shapes = []shape{
 	{name: "drained-queues", backlog: spread, settle: ack},
 	{name: "end-of-drain", message: ownKey, drained: true},
 	{name: "priorities", message: func(i int, m *queue.Message) { m.Priority = i % 10 }},
-	{name: "outcomes", message: func(_ int, m *queue.Message) { m.Retention = 24 * time.Hour }, settle: ack, retained: true},
-	{name: "unique-keys", message: func(_ int, m *queue.Message) { m.Unique = rand.Text() }, settle: ack, retained: true},
+	{name: "retained", settings: queue.Settings{Retention: day}, settle: ack, extraBytes: 3*recordBytes + len(payload)},
+	{name: "unique-keys", message: func(_ int, m *queue.Message) { m.Unique = rand.Text() }, settle: ack, extraBytes: recordBytes},
+	{name: "ready-groups", backlog: ownGroup, extraBytes: recordBytes},
+	{name: "paused-groups", backlog: ownGroup, paused: true, extraBytes: recordBytes},
+	{name: "limited-groups", backlog: ownGroup, settings: queue.Settings{GroupConcurrency: 1}, leased: true, extraBytes: recordBytes},
+	{name: "idle-groups", backlog: ownGroup, settings: queue.Settings{GroupRate: 1, GroupPer: day}, settle: ack, extraBytes: recordBytes},
+	{name: "full-histories", retries: rules.MaxHistory - 1, settle: retry, extraBytes: rules.MaxHistoryBytes},
 }
 
 func (sh shape) newMessage(i int) queue.Message {
@@ -71,14 +94,22 @@ func (sh shape) newMessage(i int) queue.Message {
 
 // fill creates a backlog of depth messages, with batch messages per call.
 func (sh shape) fill(ctx context.Context, s queue.Store, depth, batch int) error {
+	if sh.settings != (queue.Settings{}) {
+		if err := s.Configure(ctx, mainQueue, sh.settings); err != nil {
+			return err
+		}
+	}
 	for first := 0; first < depth; first += batch {
-		var enqueues, claims []queue.Change
+		var enqueues, pauses, claims []queue.Change
 		for i, last := first, ""; i < min(first+batch, depth); i++ {
 			c := queue.EnqueueChange{Queue: mainQueue, Message: sh.newMessage(i)}
 			if sh.backlog != nil {
 				sh.backlog(i, &c)
 			}
 			enqueues = append(enqueues, c)
+			if sh.paused {
+				pauses = append(pauses, queue.PauseChange{Queue: c.Queue, Options: queue.PauseOptions{Group: c.Message.Group, For: day}})
+			}
 			if c.Queue != last && (sh.leased || sh.settle != nil) {
 				claims = append(claims, claim(c.Queue, batch))
 				last = c.Queue
@@ -87,8 +118,21 @@ func (sh shape) fill(ctx context.Context, s queue.Store, depth, batch int) error
 		if _, err := s.Update(ctx, enqueues...); err != nil {
 			return err
 		}
+		if _, err := s.Update(ctx, pauses...); err != nil {
+			return err
+		}
+		for range sh.retries {
+			if err := claimAndSettle(ctx, s, claims, retryNow); err != nil {
+				return err
+			}
+		}
 		if err := claimAndSettle(ctx, s, claims, sh.settle); err != nil {
 			return err
+		}
+		if sh.settings.GroupConcurrency > 0 { // a second message waits behind each limit
+			if _, err := s.Update(ctx, enqueues...); err != nil {
+				return err
+			}
 		}
 	}
 	for left := depth - depth/100; sh.drained && left > 0; left -= batch {
@@ -100,7 +144,7 @@ func (sh shape) fill(ctx context.Context, s queue.Store, depth, batch int) error
 }
 
 func claim(name string, n int) queue.Change {
-	return queue.ClaimChange{Queue: name, Options: queue.ClaimOptions{Max: n, Lease: 24 * time.Hour}}
+	return queue.ClaimChange{Queue: name, Options: queue.ClaimOptions{Max: n, Lease: day}}
 }
 
 func claimAndSettle(ctx context.Context, s queue.Store, claims []queue.Change, settle func(queue.Receipt) queue.Change) error {
