@@ -23,8 +23,9 @@
 // commits sets them back, and values are then issued again. Generations and
 // Receipt.Nonce are random, so the receipt of a lost claim settles nothing.
 //
-// At maxmemory a call that stores a payload returns queue.ErrFull, unless it is
-// an Update that also acks. A periodic tick is postponed until there is memory.
+// At maxmemory a call that stores a payload or a checkpoint returns queue.ErrFull,
+// unless it is an Update that also acks. A periodic tick is postponed until there
+// is memory.
 // All other calls work, also those that store a result, progress or a schedule.
 // See [MaxBatch] for the limits of one call. A Reap that fails very many messages
 // or their parents may stop before its limit.
