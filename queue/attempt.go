@@ -8,13 +8,13 @@ import "time"
 // stay within that, the store drops the oldest attempt that was released,
 // snoozed or unhandled or, if only the newest is one, the oldest of all. Gaps in
 // the numbers show what is missing. A file store on a full disk records no
-// attempts, and a copy of a store does not record the ones that it releases.
+// attempts.
 type Attempt struct {
 	Number    uint64 // as in Receipt.Attempt
 	StartedAt time.Time
 
-	// Duration is zero while the attempt runs. That of a reaped attempt ends with
-	// its lease.
+	// Duration is zero while the attempt runs, and if a copy of the store has
+	// released it. That of a reaped attempt ends with its lease.
 	Duration time.Duration
 
 	Worker string // the Label of the claim

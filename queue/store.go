@@ -195,14 +195,14 @@ type Store interface {
 	// of one queue or, if queue is empty, of all. It lists a failed message until
 	// that is reprocessed or purged, and any other for its retention. The state
 	// and the time range come from an index. Errors: *FieldError, ErrInvalid.
+	//
+	// A file store on a full disk retains outcomes but not their messages, so that
+	// draining a queue frees space.
 	ListFinished(ctx context.Context, queue string, o ListOptions) (Page, error)
 
 	// ShowFinished returns a message that ListFinished lists, with its payload
 	// and history, or ErrNotFound. A ref without a generation selects the one that
-	// ended last. Outcome returns its result.
-	//
-	// A file store on a full disk retains only the outcome, so that draining frees
-	// space. Such an entry has a PayloadBytes of zero.
+	// ended last. Outcome returns its result, and a [ForgetChange] deletes it.
 	ShowFinished(ctx context.Context, ref Ref) (Entry, error)
 
 	// ListFailed returns a page of the index of failed names, sorted by name. To

@@ -40,6 +40,10 @@ type (
 	CancelChange struct{ Ref Ref }
 	// RunNowChange is Store.RunNow.
 	RunNowChange struct{ Ref Ref }
+	// ForgetChange ends the retention of a message now, and deletes it with its
+	// outcome. Ref selects it as in Store.ShowFinished. It returns ErrNotFound
+	// for a message that is live, failed or not retained.
+	ForgetChange struct{ Ref Ref }
 	// AckChange is Store.AckWithResult.
 	AckChange struct {
 		Receipt Receipt
@@ -112,6 +116,7 @@ func (c EnqueueChange) change() Change        { return c }
 func (c Flow) change() Change                 { return c }
 func (c CancelChange) change() Change         { return c }
 func (c RunNowChange) change() Change         { return c }
+func (c ForgetChange) change() Change         { return c }
 func (c ClaimChange) change() Change          { return c }
 func (c LoadChange) change() Change           { return c }
 func (c AckChange) change() Change            { return c }

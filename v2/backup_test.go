@@ -76,6 +76,8 @@ func contents(t testing.TB, s *holdfast.Store) []string {
 	ctx := context.Background()
 	lines, err := storetest.DumpNotes(s)
 	mustDo(t, err)
+	// A restore adds the attempts that it releases.
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "note mail history:") })
 	line := func(e queue.Entry) {
 		lines = append(lines, fmt.Sprintf("%s/%s %s %d %q %s %s %s", e.Queue, e.ID, e.Generation, e.Seq, e.FailedName, e.EnqueuedAt, e.Payload, e.Checkpoint))
 	}
@@ -105,6 +107,13 @@ func contents(t testing.TB, s *holdfast.Store) []string {
 	mustDo(t, err)
 	for _, e := range page.Entries {
 		shown, err := s.LookupFailed(ctx, e.FailedName, queue.FailedFilter{})
+		mustDo(t, err)
+		line(shown)
+	}
+	page, err = s.ListFinished(ctx, "", queue.ListOptions{Limit: rules.MaxClaim})
+	mustDo(t, err)
+	for _, e := range page.Entries {
+		shown, err := s.ShowFinished(ctx, e.Ref())
 		mustDo(t, err)
 		line(shown)
 	}

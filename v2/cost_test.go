@@ -34,6 +34,10 @@ func TestWriteCostIsFlat(t *testing.T) {
 		"scheduled":     {edit: func(i int, c *enqueue) { c.Message.Delay = time.Duration(max(0, backlog-i)) * time.Minute }},
 		"processing":    {settle: func(r queue.Receipt) queue.Change { return queue.ExtendChange{Receipt: r} }},
 		"failed":        {settle: func(r queue.Receipt) queue.Change { return queue.FailChange{Receipt: r} }},
+		"retained": {
+			edit:   func(i int, c *enqueue) { c.Message.Retention = time.Hour },
+			settle: func(r queue.Receipt) queue.Change { return queue.AckChange{Receipt: r} },
+		},
 		"retried": {settle: func(r queue.Receipt) queue.Change {
 			return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: time.Hour, Cause: "offline"}}
 		}},

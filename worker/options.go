@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"os"
 	"reflect"
 	"slices"
+	"strconv"
 	"time"
 
 	"example.com/holdfast/internal/rules"
@@ -56,7 +58,8 @@ type Options struct {
 	// Zero: never collect.
 	CollectEvery time.Duration
 
-	// Label identifies the worker in listings. At most 128 bytes. Empty: none.
+	// Label identifies the worker in listings and in the history of attempts. At
+	// most 128 bytes. Empty: the host name and process ID.
 	Label string
 
 	// Weight is a queue's share of a pool's free slots while other queues have
@@ -140,6 +143,9 @@ func (o Options) checked() (Options, error) {
 	if o.Concurrency == 0 {
 		o.Concurrency = 1
 	}
+	if o.Label == "" {
+		o.Label = defaultLabel()
+	}
 	if err := rules.CheckText("label", o.Label); err != nil {
 		return o, err
 	}
@@ -185,4 +191,14 @@ func atLeast(what string, d *time.Duration, zero, least time.Duration) error {
 		return fmt.Errorf("%s is %s, must be from %s to %s: %w", what, *d, least, rules.MaxLease, queue.ErrInvalid)
 	}
 	return nil
+}
+
+// defaultLabel returns HOST:PID, or only the latter if the host name is unusable.
+func defaultLabel() string {
+	pid := strconv.Itoa(os.Getpid())
+	host, err := os.Hostname()
+	if err != nil || rules.CheckText("label", host+":"+pid) != nil {
+		return pid
+	}
+	return host + ":" + pid
 }

@@ -51,7 +51,7 @@
 //	queue QUEUE            settings, counts and counters
 //	slot QUEUE ID          the pending and the claimed generation
 //	failed NAMESPACE NAME  a failed message
-//	note QUEUE NAME        an outcome, a unique key or a child of a flow
+//	note QUEUE NAME        an outcome with its message, a history, a unique key or a child
 //	periodic QUEUE NAME    a periodic message
 //	group QUEUE NAME       a group's counts, turn, pause and rate window
 //	deleted N              one of the last 1,000 deleted queues
@@ -77,6 +77,8 @@
 //	waiting QUEUE SEQ⇥ID            blocked by its children
 //	note QUEUE NAME⇥                every note
 //	expiry TIME QUEUE⇥NAME          notes that expire
+//	ended QUEUE STATE AGE⇥NAME      outcomes of failed and retained messages, newest first
+//	recent STATE AGE QUEUE⇥NAME     the same across queues
 //	periodic QUEUE NAME⇥            every periodic message
 //	tick TIME QUEUE⇥NAME            the same, by the next tick
 //	plan TIME QUEUE⇥NAME            the same, by when that tick was computed

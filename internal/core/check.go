@@ -127,7 +127,9 @@ func (tx *Tx) Check() error {
 					balance[m.Queue] += hash(name, "")
 				}
 			}
-			if !m.Retained() {
+			if m.Retained() {
+				countsOf(m.Queue).RetainedBytes += m.Payload.Size
+			} else {
 				abortIf(tx.queue(m.Queue).checkMeta(m))
 				countsOf(m.Queue).add(m.Message, 1)
 			}

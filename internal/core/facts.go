@@ -43,7 +43,7 @@ type QueueFacts struct {
 	Kinds          []string // of the oldest of them
 	UnhandledSince int64    // the earliest among those
 
-	Bytes, FailedBytes int64
+	Bytes, FailedBytes, RetainedBytes int64
 }
 
 const (
@@ -70,6 +70,7 @@ func (tx *Tx) storeFacts() StoreFacts {
 
 func (q *queueTx) facts() QueueFacts {
 	out := QueueFacts{Name: q.name, WaitingSince: q.WaitingSince, Bytes: q.Counts.Bytes, FailedBytes: q.Counts.FailedBytes}
+	out.RetainedBytes = q.Counts.RetainedBytes
 	if q.Counts.claimable() == 0 {
 		// No commit records that a message has come due or a hold has ended.
 		due := q.nextHoldEnd()

@@ -92,8 +92,8 @@ func (j judge) queue(q QueueFacts) {
 			Remedy: "start a worker that handles these kinds, or cancel the messages; this lists the queue: holdfast ls " + q.Name,
 		})
 	}
-	if q.Bytes+q.FailedBytes > 0 {
-		j.Usage = append(j.Usage, Usage{q.Name, q.Bytes, q.FailedBytes})
+	if q.Bytes+q.FailedBytes+q.RetainedBytes > 0 {
+		j.Usage = append(j.Usage, Usage{q.Name, q.Bytes, q.FailedBytes, q.RetainedBytes})
 	}
 }
 

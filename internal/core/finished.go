@@ -14,11 +14,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Listed reports whether n is in endedIndex and recentIndex. The outcome of a
-// purged message is not.
-func (n OutcomeNote) Listed() bool {
-	return n.State != "" && (n.State != queue.Failed || n.FailedName != "")
-}
+// Listed reports whether n has a retained or failed message, and so is in
+// endedIndex and recentIndex.
+func (n OutcomeNote) Listed() bool { return n.Message != nil || n.FailedName != "" }
 
 // Rank maps a time or a sequence number to one that sorts the newest first.
 func Rank[T int64 | uint64](n T) int64 { return MaxNumber - int64(min(max(n, 0), MaxNumber)) }
@@ -138,8 +136,8 @@ func (tx *Tx) listFinished(r finishedRange, o queue.ListOptions) queue.Page {
 		slices.SortFunc(heads, func(a, b finishedHead) int { return strings.Compare(a.position(), b.position()) })
 		head := heads[0]
 		q, n := tx.resolveFinished(head.indexEntry)
-		e, _, visible := q.finishedEntry(n)
-		match := visible && matches(o, e)
+		e, m := q.finishedEntry(n)
+		match := m != nil && matches(o, e)
 		switch {
 		case match && len(page.Entries) == o.Limit, skipped == rules.MaxClaim:
 			page.Next = last
@@ -175,24 +173,21 @@ func (tx *Tx) resolveFinished(e indexEntry) (*queueTx, OutcomeNote) {
 	return q, note.(OutcomeNote)
 }
 
-// finishedEntry describes the message that has the outcome n. m is nil if only
-// the outcome is retained.
-func (q *queueTx) finishedEntry(n OutcomeNote) (e queue.Entry, m *Message, visible bool) {
+// finishedEntry returns the message that has the outcome n, or nil if reads must
+// not see it.
+func (q *queueTx) finishedEntry(n OutcomeNote) (e queue.Entry, m *Message) {
 	switch {
 	case !n.Listed() || q.Removal == deleteQueue || q.tx.expired(n):
-		return e, nil, false
+		return e, nil
 	case n.FailedName != "":
 		f := q.tx.failedOf(n)
-		return q.tx.failedEntry(n.Namespace, n.FailedName, f), f.Message, true
-	case n.Message != nil:
-		e = q.tx.entry(q.name, n.ID, n.Message)
-		e.Cancelling = false
-		e.LiveChildren = 0 // its children no longer update the count
-	default:
-		e = queue.Entry{Queue: q.name, ID: n.ID, Generation: n.Generation, State: n.State, Seq: n.Seq}
+		return q.tx.failedEntry(n.Namespace, n.FailedName, f), f.Message
 	}
+	e = q.tx.entry(q.name, n.ID, n.Message)
 	e.EndedAt = time.UnixMilli(n.EndedAt)
-	return e, n.Message, true
+	e.Cancelling = false
+	e.LiveChildren = 0 // its children no longer update the count
+	return e, n.Message
 }
 
 // ShowFinished implements queue.Store.
@@ -205,12 +200,9 @@ func (s *Client) ShowFinished(ctx context.Context, ref queue.Ref) (queue.Entry, 
 func (tx *Tx) showFinished(ref queue.Ref) (queue.Entry, error) {
 	q := tx.queue(ref.Queue)
 	_, n := q.outcomeNote(ref.ID, ref.Generation)
-	e, m, visible := q.finishedEntry(n)
-	switch {
-	case !visible:
+	e, m := q.finishedEntry(n)
+	if m == nil {
 		return e, notFound(ref.Queue, ref.ID)
-	case m == nil:
-		return e, nil
 	}
 	return tx.withPayload(e, m), nil
 }

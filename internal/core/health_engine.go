@@ -60,11 +60,13 @@ type Share struct {
 	Remedy string // may be empty
 }
 
-// PayloadShares returns the shares of live and of failed payloads, and their sum.
+// PayloadShares returns the shares of live, failed and retained payloads, and
+// their sum.
 func PayloadShares(usage []Usage) (shares []Share, total int64) {
 	live := payloadShare(usage, "pending and processing", "run workers to finish the pending messages, or delete them (holdfast clear %s)", func(u Usage) int64 { return u.Live })
 	failed := payloadShare(usage, "failed", "reprocess the failed messages, or delete them (holdfast failed purge %s --all)", func(u Usage) int64 { return u.Failed })
-	return []Share{live, failed}, live.Bytes + failed.Bytes
+	retained := payloadShare(usage, "retained", "delete the finished messages early (holdfast forget %s --until 0s)", func(u Usage) int64 { return u.Retained })
+	return []Share{live, failed, retained}, live.Bytes + failed.Bytes + retained.Bytes
 }
 
 // maxNamedQueues is how many queues the description of a Share names.

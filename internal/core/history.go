@@ -69,6 +69,11 @@ func (q *queueTx) recordAttempt(id string, m *Message, ended, cause string) {
 	if ended == reaped && m.Lease.Deadline != 0 {
 		endedAt = min(endedAt, m.Lease.Deadline)
 	}
+	q.putNote(historyName(m.Generation), q.historyWith(id, m, ended, cause, endedAt))
+}
+
+// historyWith returns the history of m once the attempt of its lease has ended.
+func (q *queueTx) historyWith(id string, m *Message, ended, cause string, endedAt int64) HistoryNote {
 	list := append(q.earlierAttempts(m), Attempt{
 		Number: m.Attempts, StartedAt: m.Lease.ClaimedAt, Millis: max(0, endedAt-m.Lease.ClaimedAt),
 		Worker: m.Lease.Label, Ended: ended, Error: cutText(cause, rules.MaxAttemptErrorBytes),
@@ -78,7 +83,7 @@ func (q *queueTx) recordAttempt(id string, m *Message, ended, cause string) {
 		i := max(0, slices.IndexFunc(list[:len(list)-1], Attempt.wasReleased))
 		list = slices.Delete(list, i, i+1)
 	}
-	q.putNote(historyName(m.Generation), HistoryNote{id, &list})
+	return HistoryNote{id, &list}
 }
 
 func (a Attempt) wasReleased() bool {

@@ -203,6 +203,7 @@ func (q *queueTx) putNote(name string, n Note) {
 	old := storedNote[Note](q, name)
 	set(q.tx, noteKey(q.name, name), old, n)
 	q.tx.moveEntry(q.expiryKey(name, old), q.expiryKey(name, n), name)
+	q.Counts.RetainedBytes += retainedBytes(n) - retainedBytes(old)
 	oldEnded, oldRecent := q.finishedKeys(old)
 	ended, recent := q.finishedKeys(n)
 	q.tx.moveEntry(oldEnded, ended, name)

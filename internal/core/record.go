@@ -53,8 +53,9 @@ type Counts struct {
 	Grouped  int64 `json:"grouped,omitzero"`  // live messages that have a group
 	Held     int64 `json:"held,omitzero"`     // ready messages of groups that have a HeldUntil
 
-	Bytes       int64 `json:"bytes,omitzero"` // of the payloads of live messages
-	FailedBytes int64 `json:"failed_bytes,omitzero"`
+	Bytes         int64 `json:"bytes,omitzero"` // of the payloads of live messages
+	FailedBytes   int64 `json:"failed_bytes,omitzero"`
+	RetainedBytes int64 `json:"retained_bytes,omitzero"`
 }
 
 // of returns the count for state, or nil if there is no such state.

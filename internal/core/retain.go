@@ -23,6 +23,14 @@ func (q *queueTx) keep(m *Message, state queue.State) *Message {
 	return &kept
 }
 
+// retainedBytes returns the size of the payload that a note retains.
+func retainedBytes(note Note) int64 {
+	if n, _ := note.(OutcomeNote); n.Message != nil {
+		return n.Message.Payload.Size
+	}
+	return 0
+}
+
 // discard deletes the notes of a message that leaves the store, except those of
 // its children, which a sweep deletes.
 func (q *queueTx) discard(m *Message) {
@@ -43,6 +51,16 @@ func (q *queueTx) dropNote(name string) {
 		unfinished := storedNote[FlowNote](q, flowName(n.Generation))
 		q.putNote(flowName(n.Generation), FlowNote{Generation: n.Generation, State: unfinished.State, Expires: atOnce})
 	}
+}
+
+func (tx *Tx) forget(ref queue.Ref) error {
+	q := tx.writable(ref.Queue)
+	name, n := q.outcomeNote(ref.ID, ref.Generation)
+	if n.Message == nil {
+		return notFound(ref.Queue, ref.ID)
+	}
+	q.dropNote(name)
+	return nil
 }
 
 // findRetained returns a retained message, or nil. An empty generation selects

@@ -45,6 +45,8 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		kind = Enqueue
 	case queue.CancelChange:
 		err = validate.Ref(c.Ref)
+	case queue.ForgetChange:
+		err = validate.Ref(c.Ref)
 	case queue.RunNowChange:
 		kind = Grow
 		err = validate.Ref(c.Ref)
@@ -181,6 +183,8 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 		out.Flow, err = tx.enqueueFlow(c, queue.Ref{}, 0, nil)
 	case queue.CancelChange:
 		out.Cancelling, err = tx.cancel(c.Ref)
+	case queue.ForgetChange:
+		err = tx.forget(c.Ref)
 	case queue.RunNowChange:
 		err = tx.runNow(c.Ref)
 	case queue.ClaimChange:

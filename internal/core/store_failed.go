@@ -33,30 +33,22 @@ func (s *Client) ShowFailed(ctx context.Context, ref queue.Ref) (queue.Entry, er
 
 // scanFailed returns the latest failure that matches ref, without its payload.
 func (s *Client) scanFailed(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
-	var latest queue.Entry
-	filter := queue.FailedFilter{Queue: ref.Queue, AllNamespaces: true}
-	o := queue.ListOptions{Limit: 1000}
+	o := queue.ListOptions{State: queue.Failed, Limit: 1000}
 	for {
-		page, err := s.ListFailed(ctx, filter, o)
+		page, err := s.ListFinished(ctx, ref.Queue, o)
 		if err != nil {
 			return queue.Entry{}, err
 		}
 		for _, e := range page.Entries {
-			matches := e.ID == ref.ID && (ref.Generation == "" || e.Generation == ref.Generation)
-			later := e.FailedAt.After(latest.FailedAt) || e.FailedAt.Equal(latest.FailedAt) && e.Seq > latest.Seq
-			if matches && later {
-				latest = e
+			if e.ID == ref.ID && (ref.Generation == "" || e.Generation == ref.Generation) {
+				return e, nil
 			}
 		}
 		if page.Next == "" {
-			break
+			return queue.Entry{}, refNotFailed(ref)
 		}
 		o.After = page.Next
 	}
-	if latest.FailedName == "" {
-		return queue.Entry{}, refNotFailed(ref)
-	}
-	return latest, nil
 }
 
 func refNotFailed(ref queue.Ref) error {

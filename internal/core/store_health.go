@@ -15,8 +15,8 @@ import (
 
 // Usage is the total size of one queue's payloads, in bytes.
 type Usage struct {
-	Queue        string
-	Live, Failed int64
+	Queue                  string
+	Live, Failed, Retained int64
 }
 
 // Report collects the findings of a health check.

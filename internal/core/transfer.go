@@ -144,6 +144,7 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 				out.Records = append(out.Records, Record{key, EditMessages(record, withData)})
 				size += int64(inlineBytes(record))
 			}
+			out.Records = append(out.Records, tx.releasedHistories(key, record)...)
 			limit--
 			if limit <= 0 || size >= ExportBytes {
 				out.Next = key
@@ -157,12 +158,30 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 	return out
 }
 
-// visibleRecord returns what is left of a record after its queue's removal.
+// releasedHistories returns the history of a record's leased message, with the
+// attempt that the copy releases. That has no duration, so that an export does not
+// depend on the clock.
+func (tx *Tx) releasedHistories(key string, record any) (notes []Record) {
+	for m := range Refs(key, record) {
+		if m.leased() {
+			history := tx.queue(m.Queue).historyWith(m.ID, m.Message, released, "", 0)
+			notes = append(notes, Record{noteKey(m.Queue, historyName(m.Generation)), history})
+		}
+	}
+	return notes
+}
+
+// visibleRecord returns what is left of a record after its queue's removal. It
+// leaves out what releasedHistories replaces.
 func (tx *Tx) visibleRecord(key string, record any) any {
 	name, id := splitKey(key)
 	switch r := record.(type) {
 	case RemovalNote: // its effect on other records is not known yet
 		abortIf(unfinishedRemoval(name))
+	case HistoryNote:
+		if m := tx.queue(name).slot(r.ID).Claimed; m != nil && m.leased() && historyName(m.Generation) == id {
+			return nil
+		}
 	case Slot:
 		if q := tx.queue(name); q.Removal != "" {
 			return orNil(q.visibleSlot(id))
@@ -273,7 +292,8 @@ func Portable(record any) any {
 	}
 	if q, ok := record.(Queue); ok {
 		q.Counters.Released += uint64(q.Counts.Processing)
-		q.WaitingSince = 0 // the wait starts again
+		q.Extended = q.Extended || q.Counts.Processing > 0 // their histories are notes
+		q.WaitingSince = 0                                 // the wait starts again
 		q.Counts = Counts{Ready: q.Counts.pending() + q.Counts.Processing, Failed: q.Counts.Failed, Periodic: q.Counts.Periodic}
 		return q
 	}

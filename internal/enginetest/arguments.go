@@ -17,6 +17,10 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		c := queue.CheckpointChange{Receipt: r, Checkpoint: p.value()}
 		return c, "SaveCheckpoint", []any{r, c.Checkpoint}
 	}
+	if p.extended && p.IntN(30) == 0 {
+		c := queue.ForgetChange{Ref: p.ref()}
+		return c, "Update", []any{c}
+	}
 	switch kind := p.IntN(36); {
 	case kind >= 33 && p.extended:
 		f := p.flow(0)

@@ -54,6 +54,7 @@ end
 function Queue:facts()
   local n = self.Counts
   local out = {Name = self.name, WaitingSince = self.WaitingSince, Bytes = n.bytes, FailedBytes = n.failedBytes}
+  out.RetainedBytes = n.retainedBytes
   if n.ready == n.held then
     local m, due = self:nextDue(), self:nextHoldEnd()
     if m then due = min(due or m.NotBefore, m.NotBefore) end

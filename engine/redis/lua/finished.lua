@@ -7,7 +7,7 @@ end
 -- finishedKeys returns the entries of a note in the ended and recent indexes, in
 -- the form of indexKeys.
 function Queue:finishedKeys(name, n)
-  if tx.noteType(name) ~= 'OutcomeNote' or not n.State or n.State == 'failed' and not n.FailedName then return NONE end
+  if not n.Message and not n.FailedName or tx.noteType(name) ~= 'OutcomeNote' then return NONE end
   local ranks = number(MAX_NUMBER - max(0, n.EndedAt or 0)) .. ' ' .. number(MAX_NUMBER - (n.Seq or 0))
   return {
     finishedIndex(self.name, n.State), ranks .. '\t' .. name,
@@ -26,15 +26,14 @@ end
 
 -- finishedEntry returns an entry and its message, or nil if it is not visible.
 function Queue:finishedEntry(n)
-  if not n.State or self.Removal == 'queue' or n.Expires and n.Expires <= tx.now then return nil end
-  if n.State == 'failed' then
-    if not n.FailedName then return nil end
+  if self.Removal == 'queue' or n.Expires and n.Expires <= tx.now then return nil end
+  if n.FailedName then
     local f = tx.failedOf(n)
     return tx.failedEntry(n.Namespace or '', n.FailedName, f), f.Message
   end
   local m = tx.retainedMessage(n)
-  local e = {Queue = self.name, ID = n.ID, Generation = n.Generation, State = n.State, Seq = n.Seq}
-  if m then e = tx.entry(self.name, n.ID, m) end
+  if not m then return nil end
+  local e = tx.entry(self.name, n.ID, m)
   e.EndedAt, e.Cancelling, e.LiveChildren = n.EndedAt, nil, nil
   return e, m
 end
@@ -67,5 +66,5 @@ function calls.showFinished(ref)
   local q = tx.queue(ref.Queue)
   local e, m = q:finishedEntry((q:outcomeNote(ref.ID, ref.Generation)))
   if not e then refuse('notFound', ref.Queue, ref.ID) end
-  return m and tx.withPayload(e, m) or e
+  return tx.withPayload(e, m)
 end

@@ -25,16 +25,21 @@ local function leastImportant(list)
   return 1
 end
 
-function Queue:recordAttempt(id, m, ended, cause)
-  local l, endedAt = m.Lease, tx.now
-  if ended == 'reaped' and l.Deadline ~= 0 then endedAt = min(endedAt, l.Deadline) end
+function Queue:historyWith(id, m, ended, cause, endedAt)
+  local l = m.Lease
   local list = self:attempts(m, m.Attempts)
   list[#list + 1] = {
     Number = m.Attempts, StartedAt = l.ClaimedAt, Millis = max(0, endedAt - l.ClaimedAt), Ended = ended,
     Worker = l.Label ~= '' and l.Label or nil, Error = cause ~= '' and cutText(cause, MAX_ATTEMPT_ERROR_BYTES) or nil,
   }
   while #list > MAX_HISTORY or textBytes(list) > MAX_HISTORY_BYTES do table.remove(list, leastImportant(list)) end
-  self:putNote('history:' .. m.Generation, {ID = id, Attempts = list})
+  return {ID = id, Attempts = list}
+end
+
+function Queue:recordAttempt(id, m, ended, cause)
+  local endedAt = tx.now
+  if ended == 'reaped' and m.Lease.Deadline ~= 0 then endedAt = min(endedAt, m.Lease.Deadline) end
+  self:putNote('history:' .. m.Generation, self:historyWith(id, m, ended, cause, endedAt))
 end
 
 function Queue:recordReap(id, m, cause)

@@ -54,7 +54,9 @@ end
 
 function Queue:putNote(name, n)
   if n.Result then spend(#n.Result / 1024) end
-  local before, now = self:finishedKeys(name, self:storedNote(name)), self:finishedKeys(name, n)
+  local old = self:storedNote(name)
+  self.Counts.retainedBytes = self.Counts.retainedBytes + tx.retainedBytes(n) - tx.retainedBytes(old)
+  local before, now = self:finishedKeys(name, old), self:finishedKeys(name, n)
   for i = 1, #before, 2 do before[i]:set(before[i + 1], false) end
   for i = 1, #now, 2 do now[i]:set(now[i + 1], true) end
   self:putNamed('note', name, n, 'expiry ', 'Expires')

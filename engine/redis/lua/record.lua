@@ -88,7 +88,7 @@ local NO_PAUSE = {At = 0, Until = 0}
 
 local queueRecord = {
   encode = checkTable,
-  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 15) and a end,
+  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 16) and a end,
 }
 
 local function encodeQueue(q)
@@ -104,6 +104,7 @@ local function encodeQueue(q)
     a[28], a[29], a[30], a[31], a[32], a[33] = c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window
     a[34], a[35], a[36], a[37] = q.Pause.At, q.Pause.Until, n.expiring, c.Expired
     a[38], a[39], a[40], a[41], a[42] = n.grouped, n.held, q.Groups.LastTurn, q.Groups.UngroupedTurn, q.Groups.ReviewBefore
+    a[43] = n.retainedBytes
   end
   return a
 end
@@ -117,7 +118,7 @@ local function decodeQueue(a)
     Counts = {
       ready = a[8], scheduled = a[9], blocked = a[10], processing = a[11], failed = a[12],
       bytes = a[26], failedBytes = a[27], waiting = a[29] or 0, periodic = a[30] or 0,
-      expiring = a[36] or 0, grouped = a[38] or 0, held = a[39] or 0,
+      expiring = a[36] or 0, grouped = a[38] or 0, held = a[39] or 0, retainedBytes = a[43] or 0,
     },
     Counters = {
       Enqueued = a[13], Superseded = a[14], Claimed = a[15], Completed = a[16], Retried = a[17], Released = a[18],

@@ -13,6 +13,10 @@ function tx.retainedMessage(n)
   return m
 end
 
+function tx.retainedBytes(n)
+  return n.Message and tx.retainedMessage(n).Size or 0
+end
+
 function Queue:discard(m)
   tx.removeContents(m)
   if m.Attempts > 0 then self:putNote('history:' .. m.Generation, NONE) end
@@ -34,6 +38,13 @@ function Queue:deleteNote(name)
   local m = tx.retainedMessage(self:storedNote(name))
   if m then tx.removeContents(m) end
   self:putNote(name, NONE)
+end
+
+function tx.forget(ref)
+  local q = tx.writable(ref.Queue)
+  local n, name = q:outcomeNote(ref.ID, ref.Generation)
+  if not n.Message then refuse('notFound', ref.Queue, ref.ID) end
+  q:dropNote(name)
 end
 
 function Queue:findRetained(id, generation)

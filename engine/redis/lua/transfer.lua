@@ -12,7 +12,8 @@ local function exportMessage(m)
   return c and edited(out, {Checkpoint = {Size = c.Size, Data = tx.payload(c)}}) or out
 end
 
--- visibleRecord returns the core.Record for an index entry, or nil.
+-- visibleRecord returns the core.Record for an index entry, or nil. The
+-- history of a leased message comes with its slot, as a second result.
 function tx.visibleRecord(kind, e)
   if kind == 'failed' then
     local _, _, f = tx.resolveFailed(e)
@@ -25,6 +26,8 @@ function tx.visibleRecord(kind, e)
     local recordType = kind == 'note' and tx.noteType(name) or 'Periodic'
     if recordType == 'RemovalNote' then refuse('unfinishedRemoval', queue) end
     local r = get(plainRecord, key) or mismatch(e)
+    local owner = recordType == 'HistoryNote' and tx.queue(queue):slot(r.ID).Claimed
+    if owner and leased(owner) and name == 'history:' .. owner.Generation then return nil end
     tx.bytes = tx.bytes + #(r.Result or '') + #(r.Error or '') + #(r.Payload or '')
     tx.bytes = tx.bytes + textBytes(r.Attempts or NONE)
     if r.Message then r = with(r, {Message = exportMessage(tx.retainedMessage(r))}) end
@@ -48,7 +51,10 @@ function tx.visibleRecord(kind, e)
   local s = q:visibleSlot(e.id)
   if m ~= s.front then return nil end
   local value = {Pending = exportMessage(s.Pending), Claimed = exportMessage(s.Claimed)}
-  return {Key = 'slot ' .. name .. ' ' .. e.id, Value = {'Slot', value}}
+  local history = leased(m) and {
+    Key = 'note ' .. name .. ' history:' .. m.Generation, Value = {'HistoryNote', q:historyWith(e.id, m, 'released', '', 0)},
+  }
+  return {Key = 'slot ' .. name .. ' ' .. e.id, Value = {'Slot', value}}, history
 end
 
 function calls.exportRecords(cursor, limit)
@@ -58,7 +64,9 @@ function calls.exportRecords(cursor, limit)
   limit = max(1, min(limit, MAX_CLAIM))
   for i = tonumber(first or 1), #EXPORTED do
     for _, e in ipairs(index(EXPORTED[i] .. ' '):entries(last and last .. '\0' or '', LAST, limit)) do
-      records[#records + 1], limit = tx.visibleRecord(EXPORTED[i], e), limit - 1
+      local record, history = tx.visibleRecord(EXPORTED[i], e)
+      records[#records + 1], limit = record, limit - 1
+      if history then records[#records + 1] = history end
       if limit == 0 or tx.bytes >= EXPORT_BYTES or work > STEP_WORK then
         out.Next = i .. ' ' .. e.member
         return out

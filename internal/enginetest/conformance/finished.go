@@ -15,6 +15,7 @@ var finishedCases = []testCase{
 	{"filtered by kind", finishedByKind},
 	{"a flow keeps its shape", finishedFlow},
 	{"a cancelled flow keeps its shape", finishedCancelledFlow},
+	{"forgotten early", finishedForget},
 	{"invalid options", finishedInvalid},
 }
 
@@ -155,6 +156,18 @@ func finishedCancelledFlow(s *fixture) {
 	s.must(errOf(s.Store.Cancel(s.ctx, parent)))
 	s.must(s.Store.AckWithResult(s.ctx, r, []byte("1")))
 	s.wantRetainedChildren(parent, "completed 1 cancelled")
+}
+
+func finishedForget(s *fixture) {
+	parent := s.retainedFlow()
+	s.refusedAt(0, queue.ErrNotFound, queue.ForgetChange{Ref: parent})
+	s.fail(s.take(mail, "a").Receipt, "no")
+	s.refusedAt(0, queue.ErrNotFound, queue.ForgetChange{Ref: parent})
+	s.update(queue.CancelChange{Ref: parent}, queue.ForgetChange{Ref: parent})
+	s.wantOutcome(parent, queue.Unknown, "")
+	s.reap(queue.ReapOptions{})
+	s.wantOutcome(ref(mail, "b"), queue.Cancelled, "cancelled")
+	equal(s, "finished", s.finished("", queue.ListOptions{}), "b a")
 }
 
 func finishedInvalid(s *fixture) {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -56,6 +57,21 @@ func (s *sim) auditJobs() {
 		waited := now.Sub(later(j.excused, s.lastFault.Add(s.recoveryBound())))
 		if waited > auditEvery+wakeBound {
 			s.violate(ruleWaiting, j.name, "%s, waiting for %q, but %s", e.State, e.Blocker, objection)
+		}
+	}
+}
+
+// auditHistories checks that each retained job that was acked shows that attempt.
+func (s *sim) auditHistories() {
+	for _, j := range s.jobs {
+		if !j.acked || j.message.Retention != rules.MaxLease || s.storeFault.isOutage() {
+			continue
+		}
+		e, err := s.observer.handle.Store.ShowFinished(context.Background(), j.ref)
+		if err != nil || len(e.History) == 0 {
+			s.violate(ruleHistory, j.name, "it has no history: %v", err)
+		} else if last := e.History[len(e.History)-1]; last.Number != j.claim.attempt || last.Ended != "completed" {
+			s.violate(ruleHistory, j.name, "attempt %d was acked, but the last is %+v", j.claim.attempt, last)
 		}
 	}
 }

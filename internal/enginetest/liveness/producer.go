@@ -81,6 +81,7 @@ func (p *producer) enqueueFlaky() {
 	j.snooze = pick(p.r, 0, 2*time.Second, time.Minute)
 	j.broken = p.r.chance(0.1)
 	j.steps = pick(p.r, 0, 3)
+	j.message.Retention = rules.MaxLease // for auditHistories
 	p.enqueue(j)
 }
 

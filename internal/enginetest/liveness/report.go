@@ -24,6 +24,7 @@ const (
 	ruleLogs     rule = "the log is flooded or silent"
 	ruleUnnamed  rule = "the health report omits a fault"
 	ruleUnclean  rule = "the health report has a false finding"
+	ruleHistory  rule = "a history does not end with the ack"
 	ruleReadOnly rule = "the health report wrote to the store"
 )
 

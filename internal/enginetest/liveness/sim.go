@@ -80,6 +80,7 @@ func (s *sim) run() {
 	s.checkQuiet(pick(r, 12*time.Minute, 12*time.Minute, 12*time.Minute, time.Hour))
 	s.auditUntilSteady()
 	s.checkHealth()
+	s.auditHistories()
 	s.checkBacklogOfTicks()
 }
 

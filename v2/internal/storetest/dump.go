@@ -100,6 +100,8 @@ func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 	err := Inside(s).Read(context.Background(), func(_ *disk.Handles, tx *core.Tx) error {
 		return tx.Tables.Scan("", "~", func(key string, record any) bool {
 			switch r := record.(type) {
+			case core.OutcomeNote:
+				add(key, core.EditMessages(r, withoutLocation))
 			case core.Note, core.Periodic, core.Group:
 				add(key, r)
 			case core.Queue:
@@ -126,6 +128,12 @@ func withoutLocation(x *core.Meta) *core.Meta {
 	portable := *x
 	portable.Checkpoint = &core.Payload{Size: x.Checkpoint.Size}
 	return &portable
+}
+
+// withoutLocation leaves out where a retained message's contents are stored.
+func withoutLocation(m *core.Message) {
+	m.Payload = &core.Payload{Size: m.Payload.Size, Sum: m.Payload.Sum}
+	m.Meta = nil // DumpNotes adds it separately
 }
 
 func describe(e queue.Entry) string {

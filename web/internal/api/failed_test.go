@@ -158,7 +158,7 @@ func TestFindEveryState(t *testing.T) {
 		m := query[messageOut](s, "/v1/message?id=a&queue="+o.Queue+"&generation="+o.Generation, "")
 		got = append(got, fmt.Sprintf("%s %s%s%s %d", m.State, m.Result, m.Error, cmp.Or(m.Entry, &shownLine{}).PayloadText, len(m.Others)))
 	}
-	if want := []string{"completed 49 2", "ready 2 0", "failed first[ 1 ] 2", "failed second[ 1 ] 2"}; !slices.Equal(got, want) {
+	if want := []string{"completed 49[ 1 ] 2", "ready 2 0", "failed first[ 1 ] 2", "failed second[ 1 ] 2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if found := query[findOut](s, "/v1/find?id=not+an+ID", ""); len(found.Matches) != 0 {

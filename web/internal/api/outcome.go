@@ -7,6 +7,7 @@ import (
 	"context"
 
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -63,5 +64,10 @@ func cancelMessage(ctx context.Context, s *Server, in refIn) (cancelOut, error) 
 
 func runNow(ctx context.Context, s *Server, in refIn) (nothing, error) {
 	_, err := s.resolve(ctx, s.Store.RunNow(ctx, queue.Ref(in)))
+	return nothing{}, err
+}
+
+func forget(ctx context.Context, s *Server, in refIn) (nothing, error) {
+	_, err := uncertain.Apply(ctx, s.Store, queue.ForgetChange{Ref: queue.Ref(in)})
 	return nothing{}, err
 }

@@ -32,6 +32,7 @@ var routes = []route{
 	get("/v1/outcome", "Get a message's state, with its progress, result or error.", outcome),
 	post("/v1/wait-outcome", smallBody, "Wait for a message to end, and raise its retention to a minute. A live state means that the wait timed out.", waitOutcome),
 	post("/v1/cancel", smallBody, "Cancel a live message or a failed parent, and its descendants.", cancelMessage),
+	post("/v1/forget", smallBody, "Delete a retained message and its outcome before their retention ends.", forget),
 	post("/v1/run-now", smallBody, "Make a message due now. It still waits for its key, its children and the queue's limits.", runNow),
 
 	get("/v1/failed-groups", "Group failed messages by error.", failedGroups),

@@ -52,7 +52,7 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		consume.ReapCommand)
 	group("Manage queues",
 		admin.SetCommand, queues.PauseCommand, queues.ResumeCommand, queues.ClearCommand,
-		queues.DeleteQueueCommand, queues.CursorCommand)
+		outcome.ForgetCommand, queues.DeleteQueueCommand, queues.CursorCommand)
 	group("Manage stores",
 		admin.InitCommand, admin.VerifyCommand, copycmd.Command, admin.BackupCommand,
 		admin.RestoreCommand, admin.CollectCommand, admin.RecoverCommand, doctorcmd.Command,

@@ -102,6 +102,9 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 		return out
 	}
 	equal(string(must(to.Outcome(ctx, past)).Result), `[ 9007199254740993,"<é>" ]`)
+	kept, original := must(to.ShowFinished(ctx, past)), must(from.ShowFinished(ctx, past))
+	equal([]any{kept.Payload, kept.History[0], kept.EndedAt}, []any{one, original.History[0], original.EndedAt})
+	equal(len(must(to.ListFinished(ctx, "jobs", queue.ListOptions{})).Entries), 4)
 	equal(outcome("jobs", "twice"), "completed:2")
 	equal(outcome("jobs", "broken"), "failed:bounced")
 	for name, key := range map[string]string{"jobs": "https://done", "limited": "live"} {
@@ -159,8 +162,9 @@ func TestLargeResults(t *testing.T) {
 		to := create()
 		must(Copy(ctx, side(from), side(to), Options{}))
 		for page, more := (core.Exported{}), true; more; more = page.Next != "" {
-			if page = must(side(to).Export(ctx, page.Next, 500)); len(page.Records) > perPage {
-				t.Errorf("a page has %d results", len(page.Records))
+			page = must(side(to).Export(ctx, page.Next, 1000))
+			if n := countMessages(page); n > perPage {
+				t.Errorf("a page has %d results", n)
 			}
 		}
 	})

@@ -141,6 +141,11 @@ func dump(s store) string {
 		for _, e := range entries {
 			payload := e.Payload
 			e.Location, e.Payload = "", nil
+			for i, a := range e.History {
+				if a.Ended == "released" { // a copy does not know how long it ran
+					e.History[i].Duration = 0
+				}
+			}
 			fmt.Fprintf(&b, "%+v %s\n", e, payload)
 		}
 	}

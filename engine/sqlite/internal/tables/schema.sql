@@ -23,6 +23,7 @@ CREATE TABLE holdfast_queues (
   held              INTEGER NOT NULL DEFAULT 0, -- ready messages that their group holds back
   live_bytes        INTEGER NOT NULL DEFAULT 0, -- of payloads
   failed_bytes      INTEGER NOT NULL DEFAULT 0,
+  retained_bytes    INTEGER NOT NULL DEFAULT 0,
   waiting_since     INTEGER NOT NULL DEFAULT 0, -- ready messages have seen no claim since then
   retention_ms      INTEGER NOT NULL DEFAULT 0,
   max_pending       INTEGER NOT NULL DEFAULT 0,

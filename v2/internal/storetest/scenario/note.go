@@ -44,6 +44,13 @@ var noteScenarios = []Scenario{
 		},
 		put(storetest.WithEveryOption), take(queue.ClaimOptions{}), resultStep("unique"),
 	}},
+	{Name: "history", Index: storetest.AlwaysFlush, Steps: []Step{
+		put(queue.Message{ID: "a", Payload: []byte(`1`), Retention: time.Hour}), take(queue.ClaimOptions{}),
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			return storetest.Second(s.Retry(ctx, r["a"], queue.RetryOptions{Cause: "501"}))
+		},
+		cancelStep("mail", "a"), changeStep(queue.ForgetChange{Ref: queue.Ref{Queue: "mail", ID: "a"}}),
+	}},
 	{Name: "run-now", Setup: func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
 		storetest.MustEnqueue(t, s, "mail", queue.Message{ID: "a", Payload: []byte(`1`), Delay: time.Hour})
 	}, Steps: []Step{changeStep(queue.RunNowChange{Ref: queue.Ref{Queue: "mail", ID: "a"}})}},

@@ -239,3 +239,39 @@ func TestCrashOnAFullDisk(t *testing.T) {
 		}
 	}
 }
+
+// A full disk keeps the outcome of a message but not its payload, and a retained
+// payload is garbage once its message is gone.
+func TestRetainedPayloadsAreFreed(t *testing.T) {
+	ctx := t.Context()
+	d, s := storetest.OnSmallDisk(t, 0)
+	complete := func(id string, full bool) queue.Ref {
+		mustEnqueue(t, s, "kept", queue.Message{ID: id, Payload: []byte("1"), Retention: time.Hour})
+		r := mustClaim(t, s, "kept", queue.ClaimOptions{})[0].Receipt
+		if full {
+			d.SetFree(0)
+			defer d.SetFree(64 << 20)
+		}
+		mustDo(t, s.Ack(ctx, r))
+		return r.Ref()
+	}
+	wantPayloads := func(want int) {
+		t.Helper()
+		mustDo(t, second(s.CollectGarbage(ctx)))
+		if got := objectFilePaths(t, d, disk.PayloadFile); len(got) != want {
+			t.Fatalf("got the payloads %q, want %d", got, want)
+		}
+	}
+	d.SetFree(64 << 20)
+	first := complete("a", false)
+	complete("b", false)
+	out, err := s.Outcome(ctx, complete("c", true))
+	if err != nil || out.State != queue.Completed {
+		t.Errorf("outcome on a full disk: %+v, %v", out, err)
+	}
+	wantPayloads(2)
+	mustDo(t, second(s.Update(ctx, queue.ForgetChange{Ref: first})))
+	wantPayloads(1)
+	mustDo(t, second(s.DeleteQueue(ctx, "kept")))
+	wantPayloads(0)
+}

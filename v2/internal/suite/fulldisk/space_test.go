@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
@@ -111,11 +112,14 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 }
 
 // withSparseObject leaves an object that is worth repacking and an index that is
-// worth compacting. m000 is processing, m001 failed and m002 pending.
+// worth compacting. m000 is processing, m001 failed, m002 pending and m003 retained.
 func withSparseObject(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
 	ctx := t.Context()
-	mustEnqueue(t, s, "mail", padded(7, 600)...)
-	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 7, Lease: queue.NoDeadline})
+	messages := padded(9, 600)
+	messages[0].Retention = time.Hour
+	messages[3].Retention = time.Hour
+	mustEnqueue(t, s, "mail", messages...)
+	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 9, Lease: queue.NoDeadline})
 	changes := []queue.Change{queue.FailChange{Receipt: claimed[1].Receipt}, queue.ReleaseChange{Receipt: claimed[2].Receipt}}
 	for _, d := range claimed[3:] {
 		changes = append(changes, queue.AckChange{Receipt: d.Receipt})
@@ -130,8 +134,9 @@ func sparseEntries(s *holdfast.Store) (string, error) {
 	processing, err1 := s.Show(ctx, "mail", "m000")
 	failed, err2 := s.LookupFailed(ctx, "m001", queue.FailedFilter{})
 	pending, err3 := s.Show(ctx, "mail", "m002")
-	text := storetest.JSONOf([]any{processing, failed, pending})
-	return regexp.MustCompile(`"Location":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3)
+	retained, err4 := s.ShowFinished(ctx, queue.Ref{Queue: "mail", ID: "m003"})
+	text := storetest.JSONOf([]any{processing, failed, pending, retained})
+	return regexp.MustCompile(`"Location":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3, err4)
 }
 
 func TestCrashWhileRepackingAndCompacting(t *testing.T) {

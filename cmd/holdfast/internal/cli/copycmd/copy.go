@@ -174,7 +174,7 @@ var remedies = []struct {
 	{storecopy.ErrMismatch, "the destination is not usable; run the command again with --restart"},
 	{storecopy.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
 	{core.ErrMarker, "if another copy is running, let it finish"},
-	{queue.ErrDamaged, "cancel the message in the source (or purge it, if it has failed), then copy again"},
+	{queue.ErrDamaged, "cancel the message in the source (purge it if it has failed, and forget it if it is retained), then copy again"},
 	{queue.ErrNoStore, "check the URL"},
 	{queue.ErrNotEmpty, "choose a new location for --to"},
 	{queue.ErrFull, "free some space, then " + resume},

@@ -22,7 +22,8 @@ func ClearCommand(sess *session.Session) *cobra.Command {
 		Use:   "clear QUEUE",
 		Short: "Delete a queue's pending messages",
 		Long: `Delete the ready, scheduled and blocked messages of a queue. Failed messages and
-settings are kept. On a terminal, clear asks for confirmation.`,
+settings are kept, and so are cleared messages that have a retention. On a
+terminal, clear asks for confirmation.`,
 		Example: `  holdfast clear mail
   holdfast clear mail --processing --yes`,
 		Args: cobra.ExactArgs(1),

@@ -142,7 +142,7 @@ environment, results and signals.`,
 	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
 	flags.StringVar(&w.result, "result", "", "save the command's stdout as the result, in `FORMAT` json or text")
 	flags.StringArrayVar(&w.kinds, "kind", nil, "handle only this `KIND` and leave others to other workers; repeatable")
-	flags.StringVar(&o.Label, "label", "", "a `NAME` for this worker, shown by ls and show")
+	flags.StringVar(&o.Label, "label", "", "a `NAME` for this worker, shown by ls and show (default: HOST:PID)")
 	flags.BoolVar(&w.recover, "recover", false, "recover the store automatically after a crash")
 	flags.BoolVar(&w.untilComplete, "until-complete", false, "exit with 0 once nothing is pending or processing, even if messages failed")
 	flags.BoolVar(&w.untilIdle, "until-idle", false, "run what is ready, print when more is due and exit with 0; for cron")
