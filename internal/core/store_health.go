@@ -40,7 +40,7 @@ func Examine(ctx context.Context, r Runner, status StatusFunc, o queue.HealthOpt
 	}
 	report := &Report{}
 	err := report.examine(ctx, &Client{runner: r}, status, o)
-	slices.SortStableFunc(report.Usage, func(a, b Usage) int { return cmp.Compare(b.Live+b.Failed, a.Live+a.Failed) })
+	slices.SortStableFunc(report.Usage, func(a, b Usage) int { return cmp.Compare(b.Live+b.Failed+b.Retained, a.Live+a.Failed+a.Retained) })
 	return report, report.AddError(ctx, err)
 }
 

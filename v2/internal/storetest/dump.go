@@ -101,7 +101,7 @@ func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 		return tx.Tables.Scan("", "~", func(key string, record any) bool {
 			switch r := record.(type) {
 			case core.OutcomeNote:
-				add(key, core.EditMessages(r, withoutLocation))
+				add(key, core.EditMessages(r, portableContents))
 			case core.Note, core.Periodic, core.Group:
 				add(key, r)
 			case core.Queue:
@@ -130,8 +130,8 @@ func withoutLocation(x *core.Meta) *core.Meta {
 	return &portable
 }
 
-// withoutLocation leaves out where a retained message's contents are stored.
-func withoutLocation(m *core.Message) {
+// portableContents leaves out where a retained message's contents are stored.
+func portableContents(m *core.Message) {
 	m.Payload = &core.Payload{Size: m.Payload.Size, Sum: m.Payload.Sum}
 	m.Meta = nil // DumpNotes adds it separately
 }
