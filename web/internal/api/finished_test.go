@@ -11,7 +11,7 @@ import (
 func TestFinishedMessages(t *testing.T) {
 	s := newFixture(t)
 	load := func(id string) string {
-		return query[claimedLine](s, "/v1/load", `{"queue":"h","id":"`+id+`","label":"w1","lease_ms":60000}`).Deliveries[0].Receipt
+		return query[deliveryLine](s, "/v1/load", `{"queue":"h","id":"`+id+`","label":"w1","lease_ms":60000}`).Receipt
 	}
 	for _, id := range []string{"a", "b", "c"} {
 		query[nothing](s, "/v1/enqueue", `{"queue":"h","id":"`+id+`","kind":"k`+id+`","payload":1,"retention_ms":3600000}`)

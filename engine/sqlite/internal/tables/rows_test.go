@@ -27,6 +27,9 @@ func fill(v reflect.Value, n *int64) {
 	case reflect.Map:
 		v.Set(reflect.ValueOf(map[string]string{"n": fmt.Sprint(*n)}))
 	case reflect.Slice:
+		if v.Type() == reflect.TypeFor[[]byte]() {
+			return // Payload.Data is stored apart from the row
+		}
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 	default:
 		v.Set(reflect.ValueOf(*n).Convert(v.Type()))
