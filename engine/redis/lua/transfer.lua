@@ -60,7 +60,7 @@ end
 function calls.exportRecords(cursor, limit)
   local records, h = {}, tx.header
   local out = {Records = records, Revision = h.Revision, Marker = h.Marker}
-  local first, last = string.match(cursor, '^(%d) (.*)')
+  local first, last = string.match(cursor, '^(%d+) (.*)')
   limit = max(1, min(limit, MAX_CLAIM))
   for i = tonumber(first or 1), #EXPORTED do
     for _, e in ipairs(index(EXPORTED[i] .. ' '):entries(last and last .. '\0' or '', LAST, limit)) do
