@@ -240,16 +240,16 @@ func (s *Store) Show(ctx context.Context, queueName, id string) ([]queue.Entry, 
 // of one queue or, if queue is empty, of all. It lists a failed message until
 // that is reprocessed or purged, and any other for its retention. The state
 // and the time range come from an index. Errors: *FieldError, ErrInvalid.
+//
+// A file store on a full disk retains outcomes but not their messages, so that
+// draining a queue frees space.
 func (s *Store) ListFinished(ctx context.Context, queueName string, o queue.ListOptions) (queue.Page, error) {
 	return s.operations.ListFinished(ctx, queueName, o)
 }
 
 // ShowFinished returns a message that ListFinished lists, with its payload
 // and history, or ErrNotFound. A ref without a generation selects the one that
-// ended last. Outcome returns its result.
-//
-// A file store on a full disk retains only the outcome, so that draining frees
-// space. Such an entry has a PayloadBytes of zero.
+// ended last. Outcome returns its result, and a [queue.ForgetChange] deletes it.
 func (s *Store) ShowFinished(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
 	return s.operations.ShowFinished(ctx, ref)
 }
