@@ -146,6 +146,7 @@ type Store interface {
 	// WaitOutcome blocks while the generation is live. Unless the store is
 	// read-only or full, it raises that message's retention to one minute.
 	// Enqueue with a retention, or the message may end unknown before this call.
+	// While it waits it also ends late messages, so an expiry needs no worker.
 	WaitOutcome(ctx context.Context, ref Ref) (Outcome, error)
 
 	// Children returns the outcomes of the children of a live, failed or retained

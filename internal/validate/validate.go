@@ -63,7 +63,7 @@ func checkExpiry(m queue.Message) error {
 	}
 	switch {
 	case m.TTL > 0 && m.TTL <= m.Delay:
-		return invalid("TTL", "must be longer than Delay, because both count from the enqueue")
+		return invalid("TTL", "counts from the enqueue, so it must be longer than Delay")
 	case m.NotAfter.IsZero():
 	case m.TTL != 0:
 		return invalid("TTL", "cannot be combined with NotAfter")

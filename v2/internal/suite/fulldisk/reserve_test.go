@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -81,6 +82,17 @@ func TestFailuresAndTheReserve(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Late messages with large records do not keep a full disk from claiming.
+func TestExpiryOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	storetest.SkipUnderRace(t)
+	d, s := storetest.OnSmallDisk(t, 1)
+	late := queue.Message{Payload: []byte("1"), NotAfter: time.UnixMilli(1), Headers: map[string]string{"h": strings.Repeat("x", 4000)}}
+	mustEnqueue(t, s, "mail", slices.Repeat([]queue.Message{late}, 200)...)
+	d.SetFree(0)
+	mustDo(t, s.Ack(t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt))
 }
 
 // An enqueue that does not fit does not fail the claims of its batch.

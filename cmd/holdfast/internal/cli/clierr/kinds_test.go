@@ -154,7 +154,7 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	documented := map[string]bool{}
-	row := regexp.MustCompile(`(?m)^\|(\w+)\|(?:([\w.]*)\|)??(\d)\|(\d{3})?`)
+	row := regexp.MustCompile(`(?m)^\|(\w+)\|(?:([\w.]*)\|)??(\d{1,2})\|(\d{3})?`)
 	for _, m := range row.FindAllStringSubmatch(strings.NewReplacer("`", "", " ", "", "v2.", "holdfast.").Replace(string(page)), -1) {
 		code, sentinel, status := m[1], m[2], m[4]
 		documented[code+m[3]] = true

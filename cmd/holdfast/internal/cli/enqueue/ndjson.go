@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
@@ -160,8 +161,10 @@ func (f *stream) refuse(number int, err error) {
 }
 
 // flush commits the chunk. It reports and drops invalid or duplicate messages
-// and retries the rest. Any other error ends the stream.
+// and retries the rest. Any other error ends the stream. A full queue does so
+// after the messages that fit, because a chunk may be larger than its cap.
 func (f *stream) flush(ctx context.Context) error {
+	var full error
 	for len(f.chunk) > 0 {
 		stop := f.sess.WatchLock(ctx)
 		done, err := f.s.EnqueueBatch(ctx, f.queue, f.chunk)
@@ -175,16 +178,23 @@ func (f *stream) flush(ctx context.Context) error {
 		switch {
 		case err == nil:
 			f.accept(done)
-			return nil
+			return full
 		case !errors.As(err, &batch) || len(batch.Refused) == 0:
 			return clierr.With(err, clierr.Details{Line: f.lines[0]})
+		}
+		if at := slices.IndexFunc(batch.Refused, func(r queue.Refusal) bool { return errors.Is(r.Err, queue.ErrQueueFull) }); at >= 0 {
+			first := batch.Refused[at]
+			full = clierr.With(first.Err, clierr.Details{Line: f.lines[first.Index]})
+			f.chunk = f.chunk[:first.Index]
+			f.lines = f.lines[:first.Index]
+			continue
 		}
 		if err := f.drop(batch); err != nil {
 			return err
 		}
 	}
 	f.reset()
-	return nil
+	return full
 }
 
 func (f *stream) accept(done []queue.Enqueued) {
