@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/core"
@@ -29,11 +30,11 @@ func TestEveryPairOfEngines(t *testing.T) {
 		forEngines(t, func(t *testing.T, destination func() store) {
 			from, to := fill(source()), destination()
 			r := must(Copy(ctx, side(from), side(to), small))
-			if want := (Report{Totals: Totals{Queues: 4, Pending: 12, Released: 2, Failed: 3, PayloadBytes: 15 * 59}}); r != want {
+			if want := (Report{Totals: Totals{Queues: 4, Pending: 16, Released: 2, Failed: 3, PayloadBytes: 14*59 + 5}}); r != want {
 				t.Errorf("got %+v, want %+v", r, want)
 			}
 			wantCopy(t, from, to)
-			if got, want := drain(to), drain(from); !slices.Equal(got, want) || len(got) != 9 {
+			if got, want := drain(to), drain(from); !slices.Equal(got, want) || len(got) != 10 {
 				t.Errorf("delivered %q, want %q", got, want)
 			}
 			wantError(t, errOf(Copy(ctx, side(fill(source())), side(to), restart)), queue.ErrNotEmpty)
@@ -184,11 +185,24 @@ func TestIncompleteExportIsDetected(t *testing.T) {
 	wantError(t, errOf(Copy(ctx, from, side(memory.New(nil)), small)), queue.ErrCorrupt)
 }
 
+func TestCopyKeepsATimedPauseAndExceedsTheCap(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		from, between, to := memory.New(nil), create(), memory.New(nil)
+		expiring := queue.Message{Payload: []byte("1"), TTL: 1000 * time.Hour}
+		must(from.EnqueueBatch(ctx, "mail", []queue.Message{expiring, expiring}))
+		check(from.Configure(ctx, "mail", queue.Settings{MaxPending: 1}))
+		check(from.Pause(ctx, "mail", queue.PauseOptions{For: 1000 * time.Hour}))
+		must(Copy(ctx, side(from), side(between), small))
+		must(Copy(ctx, side(between), side(to), small))
+		wantCopy(t, from, to)
+	})
+}
+
 func TestUnfinishedRemovalInSource(t *testing.T) {
 	forEngines(t, func(t *testing.T, create func() store) {
 		// Build the state that a crash after the removals' first commits leaves.
 		from, to := create(), memory.New(nil)
-		records := must(side(fill(memory.New(nil))).Export(ctx, "", 100)).Records
+		records := must(side(fillUngrouped(memory.New(nil))).Export(ctx, "", 100)).Records
 		for i, r := range records {
 			records[i].Value = core.Portable(r.Value)
 			if q, ok := r.Value.(core.Queue); ok {

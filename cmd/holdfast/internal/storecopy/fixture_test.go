@@ -96,10 +96,6 @@ func enqueue(s store, name, id, key string, delay time.Duration) {
 
 // fill adds messages in every state, and queues with every setting.
 func fill(s store) store {
-	claimed := func(name, id, key string) queue.Receipt {
-		enqueue(s, name, id, key, 0)
-		return must(s.Load(ctx, name, id, queue.LoadOptions{Label: "w"})).Receipt
-	}
 	check(s.Configure(ctx, "mail", queue.Settings{GroupConcurrency: 1, GroupRate: 2, GroupPer: time.Hour}))
 	for i, group := range []string{"g 2", "g 2", "g 2", "g 1", "paused"} {
 		must(s.Enqueue(ctx, "mail", queue.Message{ID: fmt.Sprint("g", i), Group: group, Payload: []byte("1")}))
@@ -107,6 +103,14 @@ func fill(s store) store {
 	must(s.Claim(ctx, "mail", queue.ClaimOptions{}))
 	check(s.Pause(ctx, "mail", queue.PauseOptions{Group: "paused"}))
 	check(s.Pause(ctx, "mail", queue.PauseOptions{Group: "empty", For: time.Hour}))
+	return fillUngrouped(s)
+}
+
+func fillUngrouped(s store) store {
+	claimed := func(name, id, key string) queue.Receipt {
+		enqueue(s, name, id, key, 0)
+		return must(s.Load(ctx, name, id, queue.LoadOptions{Label: "w"})).Receipt
+	}
 	claimed("mail", "twice", "k1")
 	enqueue(s, "mail", "twice", "k3", 0)
 	for _, id := range []string{"z", "m", "a"} {
@@ -125,10 +129,6 @@ func fill(s store) store {
 	check(s.Pause(ctx, "mail/out", queue.PauseOptions{}))
 	check(s.Ack(ctx, claimed("drained", "done", "")))
 	must(s.Update(ctx, queue.CursorChange{Queue: "drained", Cursor: "offset\n42"}))
-	expiring := queue.Message{Payload: []byte("1"), TTL: 1000 * time.Hour}
-	must(s.EnqueueBatch(ctx, "capped", []queue.Message{expiring, expiring}))
-	check(s.Configure(ctx, "capped", queue.Settings{MaxPending: 1}))
-	check(s.Pause(ctx, "capped", queue.PauseOptions{For: 1000 * time.Hour}))
 	check(s.Pause(ctx, "blank", queue.PauseOptions{}))
 	check(s.Resume(ctx, "blank", queue.ResumeOptions{}))
 	return s
