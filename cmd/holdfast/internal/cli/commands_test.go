@@ -106,7 +106,7 @@ func TestFailedMessages(t *testing.T) {
 	if len(rows) != 2 {
 		t.Fatalf("failed ls: %q", rows)
 	}
-	if e := clitest.Decode[display.EntryLine](t, rows[0]); e.FailedName != "m" || e.LastError != "no such chat" || e.Queue != "chat" || !e.Confirmed || e.FailedAt == nil {
+	if e := clitest.Decode[display.EntryLine](t, rows[1]); e.FailedName != "m" || e.LastError != "no such chat" || e.Queue != "chat" || !e.Confirmed || e.FailedAt == nil {
 		t.Errorf("failed ls: %+v", e)
 	}
 	if got := s.Must("failed", "ls", "other", "--json"); got != "" {

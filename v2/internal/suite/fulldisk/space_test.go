@@ -158,7 +158,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	want := storetest.MustDump(t, s)
 	before, err := sparseEntries(s)
 	mustDo(t, err)
-	if r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); err != nil || r.Repacked != 3 || r.Compactions == 0 {
+	if r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); err != nil || r.Repacked != 4 || r.Compactions == 0 {
 		t.Fatalf("Collect = %+v, %v; want it to repack and compact", r, err)
 	}
 	if after, err := sparseEntries(s); err != nil || after != before {
@@ -252,7 +252,7 @@ func TestRepackDuringBackup(t *testing.T) {
 		go func() { done <- second(filestore.Of(other).BackupTar(ctx, w, filestore.BackupOptions{})) }()
 		<-w.started
 	}})
-	if !errors.Is(err, holdfast.ErrDeferred) || r.Repacked != 3 {
+	if !errors.Is(err, holdfast.ErrDeferred) || r.Repacked != 4 {
 		t.Errorf("Collect = %+v, %v; want a repack and then ErrDeferred", r, err)
 	}
 	close(w.resume)

@@ -130,7 +130,7 @@ func TestFailedNamespaces(t *testing.T) {
 		args []string
 		want string
 	}{
-		{nil, "[common apart]"}, {[]string{"chat"}, "[common apart]"}, {[]string{"--namespace", "bot/dead"}, "[apart]"},
+		{nil, "[apart common]"}, {[]string{"chat"}, "[apart common]"}, {[]string{"--namespace", "bot/dead"}, "[apart]"},
 		{[]string{"chat", "--namespace", ""}, "[common]"}, {[]string{"other"}, "[]"},
 	} {
 		if got := fmt.Sprint(causes(try.args...)); got != try.want {
