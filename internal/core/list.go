@@ -77,6 +77,9 @@ func (tx *Tx) peek(name string, n int) (out []queue.Entry) {
 	if q.paused() || q.hides(queue.Ready) {
 		return nil
 	}
+	if err := catchAbort(func() error { q.expireFirst(); return nil }); !isRemovalPending(err) {
+		abortIf(err) // a read must not wait for the removal of another queue
+	}
 	q.catchUpFor(n)
 	q.refreshGroups(n)
 	for {

@@ -37,6 +37,11 @@ type removalPending struct{ queue string }
 
 func (e removalPending) Error() string { return "queue " + e.queue + " is being cleared" }
 
+func isRemovalPending(err error) bool {
+	_, ok := errors.AsType[removalPending](err)
+	return ok
+}
+
 func (q *queueTx) awaitRemoval() {
 	if q.Removal != "" {
 		abortIf(removalPending{q.name})

@@ -99,8 +99,9 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	if c := got.Counters; c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared-c.Cancelled-c.Expired != got.Unacked() {
 		s.Errorf("queue %s: the counters do not add up to %d unacked: %+v", name, got.Unacked(), c)
 	}
-	if s.auditGroups(name, es) {
-		return // Peek depends on the turns
+	late := func(e queue.Entry) bool { return !e.NotAfter.IsZero() && !e.NotAfter.After(s.Now()) }
+	if s.auditGroups(name, es) || slices.ContainsFunc(es, late) {
+		return // Peek depends on the turns, or on what expires first
 	}
 	if got.Paused {
 		due = nil

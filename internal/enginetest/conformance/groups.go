@@ -21,6 +21,7 @@ var groupCases = []testCase{
 	{"a late extension respects concurrency", groupLateExtend},
 	{"rate", groupRate},
 	{"pause", groupPause},
+	{"expiry while held", groupExpiry},
 	{"many change at once", groupsMany},
 	{"due behind another group's backlog", groupBehindBacklog},
 	{"health", groupHealth},
@@ -229,6 +230,15 @@ func groupPause(s *fixture) {
 	s.takesInTurn(9, "a1")
 	s.parkDue(mail).returns(func() { s.resumeGroup("b") })
 	s.takesInTurn(9, "b1 b2")
+}
+
+func groupExpiry(s *fixture) {
+	s.pauseGroup("a", 0)
+	s.putGrouped("a1", key("k"), func(m *queue.Message) { m.TTL = minute })
+	s.putGrouped("b1", key("k"))
+	s.parkDue(mail).returns(func() { s.Advance(minute) })
+	s.takesInTurn(9, "b1")
+	s.wantGroups(queue.GroupStatus{Name: "a", Paused: true}, queue.GroupStatus{Name: "b", Processing: 1})
 }
 
 // manyGroups is more than one step of a change of settings, a reap or a deletion

@@ -112,7 +112,7 @@ func change(st Step) (queue.Change, error) {
 	case RunNow:
 		return queue.RunNowChange{Ref: refOf(st)}, nil
 	case Pause:
-		return queue.PauseChange{Queue: st.Queue, Options: queue.PauseOptions{For: st.Delay}}, nil
+		return queue.PauseChange{Queue: st.Queue, Options: queue.PauseOptions{Group: st.Group, For: st.Delay}}, nil
 	case Cursor:
 		return queue.CursorChange{Queue: st.Queue, Cursor: st.Cursor}, nil
 	}

@@ -71,11 +71,13 @@ func (m *Model) next(name string) *message {
 	return x
 }
 
-// peek returns the next n messages that claims take.
-func (m *Model) peek(name string, n int) (list []*message) {
+// peek describes the next messages that claims would take.
+func (m *Model) peek(st Step, got *Result) (list []Entry) {
 	later := m.Clone()
-	for x := later.next(name); x != nil && len(list) < n; x = later.next(name) {
-		list = append(list, m.at(x.place))
+	later.endLateBefore(st.Queue)
+	for x := later.next(st.Queue); x != nil && len(list) < st.N; x = later.next(st.Queue) {
+		seen := Result{Entries: []Entry{nth(got.Entries, len(list))}}
+		list = append(list, later.entries(st, []*message{x}, &seen)...)
 		later.take(x, Step{}, Delivered{})
 	}
 	return list

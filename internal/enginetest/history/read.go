@@ -35,7 +35,7 @@ func (m *Model) read(st Step, got *Result) (want Result) {
 	case ShowFinished:
 		return m.showFinished(st, got)
 	case Peek:
-		want.Entries = m.entries(st, m.peek(st.Queue, st.N), got)
+		want.Entries = m.peek(st, got)
 	case ListGroups:
 		want.Groups = m.listGroups(st.Queue)
 	case Show:

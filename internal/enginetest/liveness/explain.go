@@ -42,7 +42,13 @@ func (s *sim) explain(j *job, e queue.Entry) (wait time.Duration, objection stri
 		}
 		return indefinitely, ""
 	case diag.BlockedByRate:
-		return s.explainRate(j, b)
+		return s.explainRate(j, b, "", s.limits.Rate, s.limits.Per)
+	case diag.BlockedByGroupPause:
+		return s.explainGroupPause(j, b)
+	case diag.BlockedByGroupConcurrency:
+		return s.explainGroupConcurrency(j)
+	case diag.BlockedByGroupRate:
+		return s.explainRate(j, b, j.message.Group, s.limits.GroupRate, s.limits.GroupPer)
 	case diag.BlockedByWorkers:
 		return s.explainWorkers(j)
 	case diag.BlockedByGeneration, diag.BlockedByChildren, diag.BlockedByKey, diag.BlockedByConcurrency, diag.BlockedByPriority:
@@ -104,17 +110,18 @@ func (s *sim) explainKind(j *job, b queue.Blocker) (time.Duration, string) {
 	return s.explainDelay(b.Until, s.backoffLimit(j))
 }
 
-func (s *sim) explainRate(j *job, b queue.Blocker) (time.Duration, string) {
-	window := s.limits.Per*17/16 + time.Millisecond
+// explainRate checks the rate of a group, or of the queue if group is empty.
+func (s *sim) explainRate(j *job, b queue.Blocker, group string, rate int, per time.Duration) (time.Duration, string) {
+	window := per*17/16 + time.Millisecond
 	now := s.clock.now()
 	claims := 0
-	for _, at := range s.limitedClaims {
+	for _, at := range s.limitedClaims[group] {
 		if now.Sub(at) <= window {
 			claims++
 		}
 	}
-	if j.queue != limitedQueue || s.limits.Rate == 0 || claims < s.limits.Rate {
-		return 0, fmt.Sprintf("the queue has had only %d recent claims", claims)
+	if j.queue != limitedQueue || rate == 0 || claims < rate {
+		return 0, fmt.Sprintf("there were only %d recent claims", claims)
 	}
 	return s.explainDelay(b.Until, now.Add(window))
 }

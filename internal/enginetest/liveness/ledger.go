@@ -14,8 +14,8 @@ type ledger struct {
 	generations map[string]*job
 	schedules   []*schedule
 
-	limitedClaims []time.Time // wall times of the claims from limitedQueue
-	unseenClaim   time.Time   // when a process last died in a commit with a claim
+	limitedClaims map[string][]time.Time // wall times of the claims from limitedQueue, by group and under ""
+	unseenClaim   time.Time              // when a process last died in a commit with a claim
 	activity
 }
 
@@ -134,7 +134,12 @@ func (s *sim) claimed(p *process, d queue.Delivery, at reading) {
 	j.behind = nil
 	s.owe(j)
 	if j.queue == limitedQueue {
-		s.limitedClaims = append(s.limitedClaims, at.wall)
+		if s.limitedClaims == nil {
+			s.limitedClaims = map[string][]time.Time{}
+		}
+		for _, group := range slices.Compact([]string{"", d.Group}) {
+			s.limitedClaims[group] = append(s.limitedClaims[group], at.wall)
+		}
 	}
 }
 

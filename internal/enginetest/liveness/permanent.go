@@ -10,8 +10,9 @@ import (
 
 // permanentFaults are the faults that nobody repairs.
 type permanentFaults struct {
-	paused    bool // pausedQueue
-	diskTight bool // only tightSpace is free for messages and garbage
+	paused       bool // pausedQueue
+	groupStopped bool // stoppedGroup in mainQueue
+	diskTight    bool // only tightSpace is free for messages and garbage
 
 	storeFault storeFault
 }
@@ -40,7 +41,7 @@ func (s *sim) leaveQueueFaults(r dice) {
 		s.setClockWrong(r)
 	}
 	p := &producer{sim: s, r: r}
-	for _, leave := range some(r, 0.35, p.leavePoison, p.leaveOrphan, p.leavePause, p.leaveQueue, p.leaveLease, p.leaveTightDisk) {
+	for _, leave := range some(r, 0.35, p.leavePoison, p.leaveOrphan, p.leavePause, p.leaveGroupPause, p.leaveQueue, p.leaveLease, p.leaveTightDisk) {
 		leave()
 	}
 	if s.clock.read().wrong != 0 {

@@ -12,7 +12,7 @@ import (
 // The queues of every seed.
 const (
 	mainQueue    = "main"
-	limitedQueue = "limited" // may have a concurrency and a rate limit
+	limitedQueue = "limited" // may have concurrency and rate limits, also for its groups
 	pausedQueue  = "pauses"  // is paused now and then
 	sideQueue    = "side"    // has a worker of its own
 )
@@ -47,6 +47,11 @@ func newPlan(r dice) plan {
 	if r.chance(0.5) {
 		p.limits.Rate = pick(r, 2, 5)
 		p.limits.Per = pick(r, 5*time.Second, 15*time.Second)
+	}
+	p.limits.GroupConcurrency = pick(r, 0, 1)
+	if r.chance(0.5) {
+		p.limits.GroupRate = 1
+		p.limits.GroupPer = pick(r, 5*time.Second, 20*time.Second)
 	}
 	shared := []string{limitedQueue, mainQueue, pausedQueue}
 	p.services = []*service{

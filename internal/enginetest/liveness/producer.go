@@ -47,6 +47,7 @@ func (p *producer) job() *job { return p.jobIn(p.anyQueue()) }
 
 func (p *producer) jobIn(name string) *job {
 	j := p.newJob(name, p.r.between(0, 3*time.Second), 0)
+	j.message.Group = pick(p.r, "", "", bannedGroup, bannedGroup, stoppedGroup)
 	j.message.Priority = pick(p.r, 0, 0, 0, 1, rules.MaxPriority)
 	return j
 }

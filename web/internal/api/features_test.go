@@ -211,6 +211,20 @@ func TestSkippedTicks(t *testing.T) {
 	})
 }
 
+func TestGroups(t *testing.T) {
+	withFakeClock(t, func(t *testing.T, s *fixture) {
+		s.expect("configure", `{"queue":"q","group_concurrency":2,"group_rate":1,"group_per_ms":1000}`, `"group_concurrency":2,"group_rate":1,"group_per_ms":1000`)
+		s.expect("pause", `{"queue":"q","group":"b"}`)
+		s.expect("enqueue-batch", `{"queue":"q","messages":[{"id":"b1","group":"b","payload":1},{"id":"a1","group":"a","payload":1}]}`)
+		s.expect("claim", `{"queue":"q","lease_ms":1000}`, `"id":"a1"`, `"group":"a"`)
+		s.expect("message?queue=q&id=b1", "", `"reason":"group_paused"`)
+		s.expect("groups?queue=q&limit=1", "", `[{"name":"a","pending":0,"ready":0,"processing":1,"paused":false,"limited":true,"limited_until":`, `"next":"a"`)
+		s.expect("groups?queue=q&after=a", "", `[{"name":"b","pending":1,"ready":1,"processing":0,"paused":true,"limited":false}]`, `"next":""`)
+		s.expect("resume", `{"queue":"q","group":"b"}`)
+		s.expect("claim", `{"queue":"q","lease_ms":1000}`, `"id":"b1"`)
+	})
+}
+
 func TestBackPressure(t *testing.T) {
 	withFakeClock(t, func(t *testing.T, s *fixture) {
 		s.expect("configure", `{"queue":"q","max_pending":1}`, `"max_pending":1`)

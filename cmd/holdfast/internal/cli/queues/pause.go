@@ -4,6 +4,7 @@ package queues
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +18,7 @@ import (
 
 // PauseCommand returns the pause command.
 func PauseCommand(sess *session.Session) *cobra.Command {
-	var length string
+	var length, group string
 	cmd := &cobra.Command{
 		Use:   "pause QUEUE...",
 		Short: "Stop delivering messages from queues",
@@ -27,10 +28,14 @@ messages can finish. You can pause a queue before its first message arrives.
 
 A pause never shortens an earlier one. To do that, resume the queue first.`,
 		Example: `  holdfast pause mail
-  holdfast pause mail --for 10m`,
+  holdfast pause mail --for 10m
+  holdfast pause hooks --group acme`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			var o queue.PauseOptions
+			if err := flagval.NotEmpty(cmd.Flags(), "group"); err != nil {
+				return err
+			}
+			o := queue.PauseOptions{Group: group}
 			if cmd.Flags().Changed("for") {
 				o.For, err = flagval.ParseLength("--for", length)
 				if err != nil {
@@ -38,10 +43,11 @@ A pause never shortens an earlier one. To do that, resume the queue first.`,
 				}
 			}
 			pause := func(s session.Store, ctx context.Context, q string) error { return s.Pause(ctx, q, o) }
-			return eachQueue(sess, cmd, args, "paused", pause, isNew)
+			return eachQueue(sess, cmd, args, group, "paused", pause, isNew)
 		},
 	}
 	cmd.Flags().StringVar(&length, "for", "", "resume automatically after this `DURATION`")
+	cmd.Flags().StringVar(&group, "group", "", "pause only this `GROUP`, which need not have messages yet")
 	return cmd
 }
 
@@ -53,7 +59,7 @@ func isNew(ctx context.Context, s session.Store, q string) bool {
 
 // eachQueue applies change to each queue, reporting errors and continuing. It
 // calls fresh first to decide whether to report the queue as new.
-func eachQueue(sess *session.Session, cmd *cobra.Command, queues []string, result string, change func(s session.Store, ctx context.Context, q string) error, fresh func(ctx context.Context, s session.Store, q string) bool) error {
+func eachQueue(sess *session.Session, cmd *cobra.Command, queues []string, group, result string, change func(s session.Store, ctx context.Context, q string) error, fresh func(ctx context.Context, s session.Store, q string) bool) error {
 	ctx := cmd.Context()
 	return sess.WithChange(ctx, func(s session.Store) error {
 		sess.WarnMisspelled(ctx, s, queues...)
@@ -62,42 +68,55 @@ func eachQueue(sess *session.Session, cmd *cobra.Command, queues []string, resul
 			ops[i] = session.Operand{Key: q, Err: rules.CheckQueue(q), Do: func(ctx context.Context) (func(), error) {
 				isNew := fresh(ctx, s, q)
 				_, err := uncertain.Resolve(ctx, s, change(s, ctx, q))
-				return func() { printSwitched(sess, q, result, isNew) }, clierr.With(err, clierr.Details{Queue: q})
+				return func() { printSwitched(sess, q, group, result, isNew) }, clierr.With(err, clierr.Details{Queue: q})
 			}}
 		}
 		return sess.EachOperand(ctx, result, ops)
 	})
 }
 
-func printSwitched(sess *session.Session, q, result string, isNew bool) {
-	sess.RecordChange(result, q)
+func printSwitched(sess *session.Session, q, group, result string, isNew bool) {
+	subject := q
+	created := "it was created paused"
+	if group != "" {
+		subject = fmt.Sprintf("group %q of %s", group, q)
+		created = "it was created"
+	}
+	sess.RecordChange(result, subject)
 	if sess.JSON {
 		sess.PrintJSON(struct {
 			Queue  string `json:"queue"`
+			Group  string `json:"group,omitempty"`
 			Result string `json:"result"` // paused or resumed
 			New    bool   `json:"new,omitempty"`
-		}{q, result, isNew})
+		}{q, group, result, isNew})
 		return
 	}
-	sess.Printf("%s %s\n", result, q)
+	sess.Printf("%s %s\n", result, subject)
 	if isNew {
-		sess.Note("new", "queue %s did not exist; it was created paused", q)
+		sess.Note("new", "queue %s did not exist; %s", q, created)
 	}
 }
 
 // ResumeCommand returns the resume command.
 func ResumeCommand(sess *session.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:     "resume QUEUE...",
-		Short:   "Resume paused queues",
-		Long:    `Let workers claim from paused queues again. Other queues are unchanged.`,
-		Example: `  holdfast resume mail`,
-		Args:    cobra.MinimumNArgs(1),
+	var o queue.ResumeOptions
+	cmd := &cobra.Command{
+		Use:   "resume QUEUE...",
+		Short: "Resume paused queues",
+		Long: `Let workers claim from paused queues again. Other queues are unchanged. A paused
+group stays paused until you resume it with --group.`,
+		Example: `  holdfast resume mail
+  holdfast resume hooks --group acme`,
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			resume := func(s session.Store, ctx context.Context, q string) error {
-				return s.Resume(ctx, q, queue.ResumeOptions{})
+			if err := flagval.NotEmpty(cmd.Flags(), "group"); err != nil {
+				return err
 			}
-			return eachQueue(sess, cmd, args, "resumed", resume, func(context.Context, session.Store, string) bool { return false })
+			resume := func(s session.Store, ctx context.Context, q string) error { return s.Resume(ctx, q, o) }
+			return eachQueue(sess, cmd, args, o.Group, "resumed", resume, func(context.Context, session.Store, string) bool { return false })
 		},
 	}
+	cmd.Flags().StringVar(&o.Group, "group", "", "resume this `GROUP` instead of the queue itself")
+	return cmd
 }
