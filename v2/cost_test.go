@@ -29,6 +29,7 @@ func TestWriteCostIsFlat(t *testing.T) {
 		"plain":         {},
 		"100 keys":      {edit: func(i int, c *enqueue) { c.Message.Key = fmt.Sprint(i % 100) }},
 		"one key each":  {edit: func(i int, c *enqueue) { c.Message.Key = fmt.Sprint(i) }},
+		"many groups":   {edit: func(i int, c *enqueue) { c.Message.Group = fmt.Sprint(i) }},
 		"random IDs":    {edit: func(i int, c *enqueue) { c.Message.ID = storetest.NamedToken(fmt.Sprint(i)).String() }},
 		"ten per queue": {edit: func(i int, c *enqueue) { c.Queue = fmt.Sprint("q", i%(backlog/10)) }},
 		"scheduled":     {edit: func(i int, c *enqueue) { c.Message.Delay = time.Duration(max(0, backlog-i)) * time.Minute }},

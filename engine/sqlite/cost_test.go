@@ -62,6 +62,7 @@ func TestCostIsFlat(t *testing.T) {
 		"scheduled":   {edit: func(_ int, c *change) { c.Message.Delay = time.Hour }},
 		"all due":     {edit: func(_ int, c *change) { c.Message.Delay = time.Millisecond }},
 		"many queues": {edit: func(i int, c *change) { c.Queue = fmt.Sprint("q", i) }},
+		"groups":      {edit: func(i int, c *change) { c.Message.Group, c.Message.Priority = rand.Text(), i%5 }},
 		"priorities":  {edit: func(i int, c *change) { c.Message.Priority = i % 5 }},
 		"outcomes and unique keys": {
 			edit:   func(_ int, c *change) { c.Message.Unique, c.Message.Retention = rand.Text(), time.Hour },

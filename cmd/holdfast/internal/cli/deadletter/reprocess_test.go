@@ -105,7 +105,7 @@ func TestFailedNamespaces(t *testing.T) {
 	if got := s.Must("set", "--queue", "chat", "failed_namespace=bot/dead"); !strings.HasPrefix(got, "failed_namespace=bot/dead\n") {
 		t.Errorf("set: %q", got)
 	}
-	if got := s.Must("set", "--queue", "chat", "--json"); got != `{"queue":"chat","failed_namespace":"bot/dead","retention_ms":0,"concurrency":0,"rate":0,"per_ms":0}`+"\n" {
+	if got := s.Must("set", "--queue", "chat", "--json"); got != `{"queue":"chat","failed_namespace":"bot/dead","retention_ms":0,"max_pending":0,"concurrency":0,"rate":0,"per_ms":0,"group_concurrency":0,"group_rate":0,"group_per_ms":0}`+"\n" {
 		t.Errorf("set: %s", got)
 	}
 	failAll(s, [3]string{"chat", "m", "apart"}) // the name is free there

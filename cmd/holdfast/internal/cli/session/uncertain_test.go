@@ -115,7 +115,7 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 		{"reap --receipt " + r, "failed chat m:"},
 		{"reprocess m", "reprocessed m: chat m is pending\n"},
 		{"pause chat", "paused chat\n"},
-		{"set --queue chat failed_namespace=x rate=1/s", "failed_namespace=x\nretention=0s\nmax_pending=0\nconcurrency=0\nrate=1/1s\n"},
+		{"set --queue chat failed_namespace=x rate=1/s", "failed_namespace=x\nretention=0s\nmax_pending=0\nconcurrency=0\nrate=1/1s\ngroup_concurrency=0\ngroup_rate=0\n"},
 		{"cancel chat m", "chat m: cancelling\n"},
 		{"run-now chat m", "chat m: due\n"},
 		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT  LAST  SKIPPED  PAYLOAD\nchat   p     every 1s  -     -     0        1\n"},
