@@ -42,7 +42,7 @@ function calls.peek(name, n)
   local q, out = tx.queue(name), {}
   if q:paused() or q:hides('ready') then return out end
   local mark = undoTop
-  local err = catchAbort(q.expireFirst, q)
+  local err = catchAbort(function() q:expireFirst() end)
   if err and err[1] ~= 'removalPending' then error(err) end
   q:catchUpFor(n)
   q:refreshGroups(n)
