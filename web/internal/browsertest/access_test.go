@@ -165,15 +165,16 @@ func testMounted(p *page) {
 
 // offersChange is true if the page has a control that changes the store.
 const offersChange = `$$("main button, main [type=checkbox]").some((e) =>
-	e.matches("input") || /Pause|Edit|Reprocess|Purge|Delete|Cancel|Run now|End lease/.test(e.textContent))`
+	e.matches("input") || /Pause|Resume|Edit|Reprocess|Purge|Delete|Cancel|Run now|End lease/.test(e.textContent))`
 
 func testReadOnly(p *page) {
 	seedIncident(p.store, 10)
+	seedDeliveries(p.store)
 	for access, want := range map[web.Access]bool{web.ReadWrite: true, web.ReadOnly: false} {
 		p.mount(access)
 		for view, loaded := range map[string]string{
 			"overview?queue=emails": "td", "messages?queue=emails": "td", "messages?state=failed": "td",
-			"failures": "td", "schedules": "td", "limits": "td",
+			"failures": "td", "schedules": "td", "limits": "td", "groups?queue=deliveries": "td",
 			"message?queue=emails&id=email-00000": "pre", "message?queue=reminders&id=running-00000": "pre",
 		} {
 			p.visit(view)

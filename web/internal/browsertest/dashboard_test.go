@@ -33,6 +33,8 @@ func TestDashboard(t *testing.T) {
 		"message actions": testMessageActions,
 		"queue actions":   testQueueActions,
 		"flow":            testFlow,
+		"history":         testHistory,
+		"groups":          testGroups,
 		"health banner":   testHealthBanner,
 		"blocker":         testBlocker,
 		"failed parents":  testFailedParents,

@@ -45,8 +45,8 @@ func testIncident(p *page) {
 	last := 30*scale - 1 // the end of the last queue
 	for _, c := range []struct{ query, want string }{
 		{fmt.Sprintf("h:user:%d", last), fmt.Sprintf("hook-%05d", last)},
-		{"UNEXPECTED eof", "image-00000"},
-		{"email-001", "email-00100"},
+		{"UNEXPECTED eof", "unexpected EOF"},
+		{"email-001", "email-001"},
 	} {
 		p.fill("#search", c.query)
 		p.press("Enter")
@@ -58,7 +58,7 @@ func testIncident(p *page) {
 	// Reprocess one group on a phone. A failure that comes after the count is shown is not included.
 	p.screen(390, "light")
 	p.visit("failures")
-	p.wait(`$$("[data-row]").length === 4`)
+	p.wait(`$$("[data-row]").length === 5`)
 	p.click("[data-row]", "rate limit")
 	p.click("button", "Reprocess matching")
 	p.see("dialog h2", p.number(3*scale))
@@ -87,7 +87,7 @@ func testPartialBulk(p *page) {
 	p.click("th input", "")
 	p.click("button", "Purge 25")
 	p.see("dialog h2", "25")
-	check(byname.Reprocess(ctx, p.store, "job-00003", queue.ReprocessOptions{}))
+	check(byname.Reprocess(ctx, p.store, "job-00015", queue.ReprocessOptions{}))
 
 	p.intercept("/v1/purge-selection", dropConnection)
 	p.click("dialog [type=submit]", "")
@@ -95,7 +95,7 @@ func testPartialBulk(p *page) {
 	p.restore()
 	p.click("dialog [type=submit]", "")
 	p.see("dialog h2", "24", "25")
-	p.see("dialog .warning", "job-00003")
+	p.see("dialog .warning", "job-00015")
 	p.wantFailed("jobs", 5)
 }
 

@@ -30,6 +30,8 @@ const layoutProblems = `((width) => {
 
 // checkLayouts visits every view of the incident at both widths.
 func checkLayouts(p *page) {
+	seedDeliveries(p.store)
+	must(p.store.RunPeriodic(ctx, "reports", "daily-digest"))
 	for _, width := range []int{390, 1366} {
 		p.screen(width, "light")
 		p.reload() // the page size depends on the width
@@ -38,9 +40,14 @@ func checkLayouts(p *page) {
 			{"failed", "messages?state=failed", "", "td"},
 			{"failures", "failures", "", "td"},
 			{"filtered", "failures?q=smtp", "", "td"},
-			{"purge", "failures", "Purge", "dialog [type=submit]"},
+			{"purge", "failures", "Purge all", "dialog [type=submit]"},
 			{"message", "message?queue=emails&id=email-00000", "", "pre"},
 			{"flow", "message?queue=reports&id=refunds", "", ".flow .completed"},
+			{"completed", "messages?state=completed", "", "td"},
+			{"timeline", "message?queue=deliveries&id=invoice", "", ".timeline"},
+			{"long-timeline", "message?queue=deliveries&id=upload", "", ".timeline"},
+			{"time-range", "messages?state=completed", "Time range", "dialog input"},
+			{"groups", "groups?queue=deliveries", "", "td"},
 			{"schedules", "schedules", "", "td"},
 			{"limits", "limits", "", "td"},
 			{"edit-limits", "limits", "Edit", "dialog input"},
@@ -48,7 +55,7 @@ func checkLayouts(p *page) {
 		} {
 			p.visit(v.view)
 			if v.button != "" {
-				p.click("td button", v.button)
+				p.click("main button", v.button)
 			}
 			p.see(v.loaded)
 			if problems := eval[string](p.browser, layoutProblems, width); problems != "" {

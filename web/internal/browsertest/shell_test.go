@@ -35,13 +35,13 @@ func testKeyboard(p *page) {
 
 	// When a refresh removes the focused row, the next one takes over.
 	check(byname.Purge(ctx, p.store, "job-00002", queue.PurgeOptions{}))
-	p.see("a:focus", "job-00003")
-	p.see("tr:has(:checked)", "job-00001")
+	p.see("a:focus", "job-00001")
+	p.see("tr:has(:checked)", "job-00003")
 
 	p.press("?")
 	p.see("dialog:modal kbd")
 	p.press("Escape")
-	p.see("a:focus", "job-00003")
+	p.see("a:focus", "job-00001")
 	p.press("/", "j", "t")
 	p.wait(`$("#search:focus").value === "jt"`)
 

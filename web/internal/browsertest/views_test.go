@@ -69,6 +69,9 @@ func testQueueActions(p *page) {
 	p.see("dialog pre", `"month": 11`)
 	p.see("dialog dl", "Skip the new run", "Skipped runs0")
 	p.press("Escape")
+	p.see(".last-run", "Never")
+	p.confirm("Run now")
+	p.see(".last-run a", "ready")
 	p.confirm("Delete")
 	p.see(".empty")
 }

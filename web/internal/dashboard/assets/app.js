@@ -6,6 +6,7 @@ import { route } from "./lib/router.js";
 import { session } from "./lib/session.js";
 import { useStatus } from "./lib/status.js";
 import { Failures } from "./views/failures.js";
+import { Groups } from "./views/groups.js";
 import { Limits } from "./views/limits.js";
 import { Login } from "./views/login.js";
 import { Message } from "./views/message.js";
@@ -17,6 +18,7 @@ const views = new Map([
   ["messages", Messages],
   ["message", Message],
   ["failures", Failures],
+  ["groups", Groups],
   ["schedules", Schedules],
   ["limits", Limits],
 ]);

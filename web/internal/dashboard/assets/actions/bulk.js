@@ -12,7 +12,7 @@ import {
 } from "../components/dialog.js";
 import { Alert } from "../components/feedback.js";
 import { post } from "../lib/api.js";
-import { number, plural, queueNames } from "../lib/format.js";
+import { number, plural, queueNames, timeRange } from "../lib/format.js";
 import { html, useLayoutEffect, useRef, useState } from "../lib/html.js";
 import { refresh } from "../lib/resource.js";
 
@@ -154,6 +154,18 @@ function Bulk({ operation, filter, description, onDone }) {
         filter.q &&
         html`
           <p>${`Only messages matching “${filter.q}”.`}</p>
+        `
+      }
+      ${
+        filter.kind &&
+        html`
+          <p>${`Only messages of the kind “${filter.kind}”.`}</p>
+        `
+      }
+      ${
+        (filter.since || filter.until) &&
+        html`
+          <p>${`Only messages that failed ${timeRange(filter)}.`}</p>
         `
       }
       ${

@@ -2,6 +2,7 @@ import { ConfirmButton } from "../components/dialog.js";
 import { post } from "../lib/api.js";
 import { html } from "../lib/html.js";
 import { refOf } from "../lib/router.js";
+import { hasEnded } from "../lib/status.js";
 
 /** Identifies one failure, so that a later failure of the same name is left alone. */
 export const failureOf = ({ failed_name, namespace, generation, attempts }) => ({
@@ -31,7 +32,7 @@ const actions = [
     label: "Cancel message",
     title: "Cancel this message?",
     danger: true,
-    applies: (entry) => entry.state !== "failed" && !entry.cancelling,
+    applies: (entry) => !hasEnded(entry.state) && !entry.cancelling,
     text: "This cannot be undone. In a flow, its descendants are cancelled too, and a parent that requires it fails.",
     async run(entry) {
       const { running } = await post("cancel", refOf(entry));
@@ -66,6 +67,17 @@ const actions = [
     text: "It returns to its old position in the queue, and its failure count is reset.",
     run: (entry) =>
       post("reprocess", failureOf(entry)).then(() => "Returned the message to its queue."),
+  },
+  {
+    label: "Start over",
+    title: "Reprocess this message from the start?",
+    danger: true,
+    applies: (entry) => entry.state === "failed" && !entry.lost_child && "checkpoint" in entry,
+    text: "Its checkpoint is deleted, so the steps that it has finished run again.",
+    run: (entry) =>
+      post("reprocess", { ...failureOf(entry), from_start: true }).then(
+        () => "Returned the message to its queue.",
+      ),
   },
   {
     label: "Purge",

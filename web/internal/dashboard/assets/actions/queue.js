@@ -3,20 +3,6 @@ import { post } from "../lib/api.js";
 import { duration, durationPattern, parseDuration } from "../lib/format.js";
 import { html } from "../lib/html.js";
 
-export function PauseButton({ queue: { name, paused } }) {
-  const [label, done, text] = paused
-    ? ["Resume", "Resumed", "Workers can claim its messages again."]
-    : [
-        "Pause",
-        "Paused",
-        "Workers finish what they have and claim no more. Enqueueing still works.",
-      ];
-  const run = () => post(label.toLowerCase(), { queue: name }).then(() => `${done} ${name}.`);
-  return html`
-    <${ConfirmButton} label=${label} title="${label} ${name}?" text=${text} run=${run} />
-  `;
-}
-
 const count = {
   format: (n) => n || "",
   parse: Number,
@@ -28,25 +14,74 @@ const period = {
   input: { pattern: durationPattern, title: "A duration such as 500ms, 30s, 1h 30m or 7d" },
 };
 
+/** Pauses or resumes a queue, or one of its groups if group is given. */
+export function PauseButton({ queue, group }) {
+  const { name, paused } = group ?? queue;
+  const target = { queue: queue.name, group: group?.name };
+  if (paused) {
+    return html`
+      <${ConfirmButton}
+        label="Resume"
+        title="Resume ${name}?"
+        text="Workers can claim its messages again."
+        run=${() => post("resume", target).then(() => `Resumed ${name}.`)}
+      />
+    `;
+  }
+  async function pause(form) {
+    const for_ms = period.parse(form.for);
+    await post("pause", { ...target, for_ms });
+    return for_ms ? `Paused ${name} for ${duration(for_ms)}.` : `Paused ${name}.`;
+  }
+  return html`
+    <${ConfirmButton}
+      label="Pause"
+      title="Pause ${name}?"
+      text="Workers finish what they have and claim no more. Enqueueing still works."
+      run=${pause}
+    >
+      <label class="field">
+        Duration
+        <input name="for" placeholder="Until resumed" autocomplete="off" ...${period.input} />
+        <small>For example, 10m. It then resumes by itself.</small>
+      </label>
+    <//>
+  `;
+}
+
 const fields = [
   ["concurrency", count, "Concurrency", "The most messages processing at once."],
-  ["rate", count, "Rate", "The most messages claimed in each period."],
-  ["per_ms", period, "Rate period", "Required with a rate. For example, 1s or 5m."],
-  [
-    "retention_ms",
-    period,
-    "Retention",
-    "How long outcomes and results are kept. For example, 24h.",
-  ],
+  ["group_concurrency", count, "Group concurrency", "The same, for each group."],
+  ["rate", count, "Rate", "The most claims in each period."],
+  ["per_ms", period, "Rate period", "For example, 1s or 5m."],
+  ["group_rate", count, "Group rate", "The same, for each group."],
+  ["group_per_ms", period, "Group rate period", "For example, 1s or 5m."],
+  ["max_pending", count, "Pending cap", "Enqueues beyond it are refused."],
+  ["retention_ms", period, "Retention", "How long finished messages are kept, such as 24h."],
+];
+
+// A rate and its period are saved together.
+const rates = [
+  ["rate", "per_ms"],
+  ["group_rate", "group_per_ms"],
+];
+const settingsToSave = [
+  ["concurrency"],
+  ["group_concurrency"],
+  ["max_pending"],
+  ["retention_ms"],
+  ...rates,
 ];
 
 function EditLimits({ queue: { name: queue, settings } }) {
   async function save(form) {
     const values = Object.fromEntries(fields.map(([name, type]) => [name, type.parse(form[name])]));
-    if (!values.rate) values.per_ms = 0;
-    else if (!values.per_ms) throw new Error("Enter a period for the rate.");
+    for (const [rate, per] of rates) {
+      if (!values[rate]) values[per] = 0;
+      else if (!values[per]) throw new Error(`Enter a period for the ${rate.replace("_", " ")}.`);
+    }
     // Send only what was edited, to keep changes that others have made meanwhile.
-    const edits = [["concurrency"], ["rate", "per_ms"], ["retention_ms"]]
+    const edits = settingsToSave
       .filter((names) => names.some((name) => values[name] !== (settings[name] ?? 0)))
       .flatMap((names) => names.map((name) => [name, values[name]]));
     if (edits.length) await post("configure", { queue, ...Object.fromEntries(edits) });
@@ -72,7 +107,7 @@ function EditLimits({ queue: { name: queue, settings } }) {
       label="Save"
       run=${save}
     >
-      ${fields.map(field)}
+      <div class="fields">${fields.map(field)}</div>
     <//>
   `;
 }

@@ -4,7 +4,7 @@ import { Dialog } from "./dialog.js";
 
 const help = [
   ["/", "Search"],
-  ["1 2 3 4 5", "Go to a section"],
+  ["1 2 3 4 5 6", "Go to a section"],
   ["j k", "Next or previous row"],
   ["Enter", "Open the row"],
   ["x", "Select the failed message"],

@@ -1,6 +1,6 @@
-import { number } from "../lib/format.js";
+import { number, plural } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { messageLink } from "../lib/router.js";
+import { linkWith, messageLink } from "../lib/router.js";
 import { readOnly } from "../lib/session.js";
 import { Table } from "./table.js";
 import { Badge, Name, None, RowLink, Time } from "./text.js";
@@ -28,6 +28,9 @@ const times = {
   scheduled: ["Due", "not_before"],
   processing: ["Lease ends", "deadline"],
   failed: ["Failed", "failed_at"],
+  completed: ["Completed", "ended_at"],
+  cancelled: ["Cancelled", "ended_at"],
+  expired: ["Expired", "ended_at"],
 };
 
 function selectColumn(entries, selected, onSelect) {
@@ -61,14 +64,24 @@ function selectColumn(entries, selected, onSelect) {
   };
 }
 
+/** The line below an ID: its error, or on a phone the columns that do not fit. */
+function detail({ state, last_error, error_headline, kind, attempts }) {
+  if (last_error && state !== "completed")
+    return html`
+      <small class="line">${error_headline}</small>
+    `;
+  const text = [kind, attempts > 1 && plural(attempts, "attempt")].filter(Boolean).join(" · ");
+  return (
+    text &&
+    html`
+      <small class="line narrow">${text}</small>
+    `
+  );
+}
+
 const summary = (entry) => html`
   <${RowLink} href=${messageLink(entry)} text=${entry.id} />
-  ${
-    entry.last_error &&
-    html`
-      <small class="line">${entry.error_headline}</small>
-    `
-  }
+  ${detail(entry)}
 `;
 
 const nameColumn = (title, field, visibility) => ({
@@ -84,14 +97,30 @@ const nameColumn = (title, field, visibility) => ({
         `,
 });
 
+const kindColumn = {
+  title: "Kind",
+  class: "text wide",
+  cell: ({ kind }) =>
+    kind
+      ? html`
+          <a href=${linkWith({ kind })} title="Show only this kind"><${Name} text=${kind} /></a>
+        `
+      : html`
+          <${None} />
+        `,
+};
+
 /** Lists messages. On the failed tab they can be added to selected, a Map of entries. */
 export function MessageTable({ entries, state, selected, onSelect, empty }) {
   const [timeTitle, timeField] = times[state] ?? ["Enqueued", "enqueued_at"];
+  const any = (field) => entries.some((entry) => entry[field]);
   const columns = [
     state === "failed" && !readOnly.get() && selectColumn(entries, selected, onSelect),
     { title: "Message", cell: summary },
     nameColumn("Queue", "queue", "wide"),
-    nameColumn("Key", "key", "widest"),
+    any("kind") && kindColumn,
+    any("group") && nameColumn("Group", "group", "widest"),
+    any("key") && nameColumn("Key", "key", "widest"),
     state === "processing" && nameColumn("Worker", "label", "widest"),
     {
       title: "State",

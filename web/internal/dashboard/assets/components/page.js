@@ -32,8 +32,8 @@ export const Card = ({ title, actions, children }) => html`
   </section>
 `;
 
-/** Edits the q parameter of the current view as the user types. */
-export function Filter({ label, value = "" }) {
+/** Edits a parameter of the current view as the user types. */
+export function Filter({ label, value = "", param = "q", icon = "search" }) {
   const input = useRef();
   const timer = useRef();
   useLayoutEffect(() => {
@@ -42,14 +42,15 @@ export function Filter({ label, value = "" }) {
   }, [value]);
 
   function onInput() {
-    const apply = () => navigate(linkWith({ q: input.current.value.trim() }), { replace: true });
+    const apply = () =>
+      navigate(linkWith({ [param]: input.current.value.trim() }), { replace: true });
     clearTimeout(timer.current);
     timer.current = setTimeout(apply, 250);
   }
 
   return html`
-    <div class="search filter">
-      <${Icon} name="search" />
+    <div class="search filter" data-param=${param}>
+      <${Icon} name=${icon} />
       <input
         ref=${input}
         type="search"
@@ -60,5 +61,9 @@ export function Filter({ label, value = "" }) {
     </div>
   `;
 }
+
+export const KindFilter = ({ value }) => html`
+  <${Filter} label="Exact kind" param="kind" icon="kind" value=${value} />
+`;
 
 export const matches = (text, query = "") => text.toLowerCase().includes(query.toLowerCase());

@@ -6,15 +6,19 @@ import { link, linkWith } from "../lib/router.js";
 import { Empty } from "./feedback.js";
 import { Card, Filter, matches } from "./page.js";
 import { actionsTitle, paginate, Table } from "./table.js";
-import { Badge, Rate, RowLink, Time } from "./text.js";
+import { Badge, PausedBadge, Rate, RowLink, Time } from "./text.js";
+
+const isFull = ({ pending, settings }) =>
+  settings.max_pending > 0 && pending >= settings.max_pending;
 
 export const QueueName = ({ queue, children }) => html`
   <div class="labels">
     <${RowLink} href=${link("overview", { queue: queue.name })} text=${queue.name} />
+    <${PausedBadge} ...${queue} />
     ${
-      queue.paused &&
+      isFull(queue) &&
       html`
-        <${Badge} state="warning" text="paused" />
+        <${Badge} state="failed" text="full" />
       `
     }
     ${

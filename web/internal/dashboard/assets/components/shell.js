@@ -11,7 +11,7 @@ import { Icon, IconButton } from "./icon.js";
 import { focusMain, Help, useShortcuts } from "./keyboard.js";
 import { Badge } from "./text.js";
 
-const sections = ["overview", "messages", "failures", "schedules", "limits"];
+const sections = ["overview", "messages", "failures", "groups", "schedules", "limits"];
 
 function Navigation({ view, queue, status }) {
   // The lists share their choice of queue. A message's queue is not a choice.

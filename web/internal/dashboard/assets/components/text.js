@@ -26,6 +26,19 @@ export const Badge = ({ state, text = state }) => html`
   <span class="badge ${state}">${text}</span>
 `;
 
+/** Marks a paused queue or group, with the time at which it resumes by itself. */
+export const PausedBadge = ({ paused, paused_until }) =>
+  paused &&
+  html`
+    <${Badge} state="warning" text="paused" />
+    ${
+      paused_until &&
+      html`
+        <small title=${dateTime(paused_until)}>${`resumes ${relative(paused_until)}`}</small>
+      `
+    }
+  `;
+
 export const None = () => html`
   <span class="muted">–</span>
 `;

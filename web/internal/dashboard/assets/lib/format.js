@@ -10,6 +10,8 @@ export const firstLine = (text = "") => text.trim().split(/\r?\n/, 1)[0];
 export const dateTime = (time) =>
   new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "long" });
 
+export const clockTime = (time) => new Date(time).toLocaleTimeString();
+
 export function bytes(n) {
   if (n < 1024) return plural(n, "byte");
   return n < 1024 ** 2 ? `${number(n / 1024)} KiB` : `${number(n / 1024 ** 2)} MiB`;
@@ -39,15 +41,27 @@ export function setServerTime(time) {
   clockOffset = time - Date.now();
 }
 
+/** Returns the server's time in milliseconds. */
+export const now = () => Date.now() + clockOffset;
+
+/** Formats milliseconds in at most two units, as in "2m 5s". */
+export const roughDuration = (ms) => duration(ms).split(" ", 2).join(" ") || "0ms";
+
 /** Formats a time as in "5m ago" or "in 2h 10m", by the server's clock. */
 export function relative(time) {
-  const ms = Date.parse(time) - Date.now() - clockOffset;
+  const ms = Date.parse(time) - now();
   const size = Math.abs(ms);
   if (size < units.s) return "now";
   const precision = size >= units.d ? units.h : size >= units.m ? units.m : units.s;
   const text = duration(size - (size % precision));
   return ms > 0 ? `in ${text}` : `${text} ago`;
 }
+
+/** Describes a time range, of which either end may be open, or returns "". */
+export const timeRange = ({ since, until }) =>
+  [since && `from ${dateTime(since)}`, until && `before ${dateTime(until)}`]
+    .filter(Boolean)
+    .join(", ");
 
 /** Describes the limits in a queue's settings, or returns "" if there are none. */
 export const limits = ({ concurrency, rate, per_ms }) =>
@@ -57,6 +71,10 @@ export const limits = ({ concurrency, rate, per_ms }) =>
   ]
     .filter(Boolean)
     .join(", ");
+
+/** Describes the limits of each group of a queue, or returns "" if there are none. */
+export const groupLimits = ({ group_concurrency, group_rate, group_per_ms }) =>
+  limits({ concurrency: group_concurrency, rate: group_rate, per_ms: group_per_ms });
 
 /** Describes an object of counts by queue name. */
 export function queueNames(counts) {

@@ -22,7 +22,8 @@ export function useMessages(query, revision) {
     setPartial(null);
     return page;
   }
-  const page = useResource("messages", query, { load, version: query.q ? revision : undefined });
+  const scans = query.q || query.kind;
+  const page = useResource("messages", query, { load, version: scans ? revision : undefined });
   if (page.data || page.error || !partial?.scanned) return page;
   return {
     data: { entries: partial.entries },

@@ -5,6 +5,11 @@ import { readOnly } from "./session.js";
 
 export const states = ["ready", "scheduled", "blocked", "processing", "failed"];
 
+/** The states of messages that are stored only for as long as they are retained. */
+export const retainedStates = ["completed", "cancelled", "expired"];
+
+export const hasEnded = (state) => state === "failed" || retainedStates.includes(state);
+
 const rateWindow = 30000;
 const samples = [];
 
@@ -41,4 +46,4 @@ export const useStatus = () => useResource("status", {}, { load });
 /** Returns the queue with this name, or all queues if it is empty, as an array. */
 export const inScope = (status, name) => status.queues.filter((q) => !name || q.name === name);
 
-export const sum = (items, field) => items.reduce((total, item) => total + item[field], 0);
+export const sum = (items, field) => items.reduce((total, item) => total + (item[field] ?? 0), 0);

@@ -1,6 +1,6 @@
 import { BulkButtons } from "../actions/bulk.js";
 import { Empty, Loaded } from "../components/feedback.js";
-import { Filter, Heading } from "../components/page.js";
+import { Filter, Heading, KindFilter } from "../components/page.js";
 import { actionsTitle, paginate, Table } from "../components/table.js";
 import { number, plural, queueNames, relative } from "../lib/format.js";
 import { html } from "../lib/html.js";
@@ -47,7 +47,7 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
   ];
   const empty = html`
     <${Empty}
-      title=${filter.q ? "No matching failures" : "No failed messages"}
+      title=${filter.q || filter.kind ? "No matching failures" : "No failed messages"}
       hint="A message that fails stays here until you reprocess or purge it."
     />
   `;
@@ -71,7 +71,7 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
 }
 
 export function Failures({ params, status }) {
-  const filter = { queue: params.queue, q: params.q };
+  const filter = { queue: params.queue, q: params.q, kind: params.kind };
   const groups = useGroups(filter, status);
   const { total, total_groups } = groups.data ?? {};
   return html`
@@ -79,14 +79,18 @@ export function Failures({ params, status }) {
     <section class="card groups">
       <div class="toolbar">
         <${Filter} label="Filter by ID, key or error" value=${params.q} />
+        <${KindFilter} value=${params.kind} />
         ${
           total > 0 &&
           html`
             <a href=${link("messages", { ...filter, state: "failed" })}>
-              ${`${plural(total, "message")} in ${plural(total_groups, "group")}`}
+              ${`${plural(total, "message")} in ${plural(total_groups, "error group")}`}
             </a>
             <div class="actions">
-              <${BulkButtons} filter=${filter} suffix=${filter.q ? "matching" : "all"} />
+              <${BulkButtons}
+                filter=${filter}
+                suffix=${filter.q || filter.kind ? "matching" : "all"}
+              />
             </div>
           `
         }

@@ -5,6 +5,7 @@ import { Flow } from "../components/flow.js";
 import { Outcomes, StateBadge } from "../components/message-table.js";
 import { Card } from "../components/page.js";
 import { Facts, Name, Time } from "../components/text.js";
+import { Timeline } from "../components/timeline.js";
 import { getText } from "../lib/api.js";
 import { bytes, dateTime, number, relative } from "../lib/format.js";
 import { html, useTitle } from "../lib/html.js";
@@ -14,8 +15,10 @@ import { link, messageLink, refOf } from "../lib/router.js";
 
 async function load(...request) {
   const text = await getText(...request);
-  const { result, progress } = members(text);
-  return { ...JSON.parse(text), result, progress };
+  const message = JSON.parse(text);
+  const { result, progress, entry } = members(text);
+  const checkpoint = message.entry?.checkpoint !== undefined && members(entry).checkpoint;
+  return { ...message, result, progress, checkpoint };
 }
 
 const time = (value) =>
@@ -37,7 +40,18 @@ function factsOf(message) {
     Queue: html`
       <a href=${link("overview", { queue })}>${queue}</a>
     `,
-    Kind: entry.kind,
+    Kind:
+      entry.kind &&
+      html`
+        <a href=${link("messages", { queue, state: entry.state, kind: entry.kind })}>
+          ${entry.kind}
+        </a>
+      `,
+    Group:
+      entry.group &&
+      html`
+        <a href=${link("groups", { queue, q: entry.group })}>${entry.group}</a>
+      `,
     Key:
       entry.key &&
       html`
@@ -52,6 +66,7 @@ function factsOf(message) {
       `${number(entry.children - (entry.live_children ?? 0))} of ${number(entry.children)} ended`,
     Enqueued: time(entry.enqueued_at),
     Due: time(entry.not_before),
+    "Start by": time(entry.not_after),
     Ended: time(message.ended_at),
     Worker: entry.label,
     "Lease ends": entry.state === "processing" && (time(entry.deadline) ?? "No deadline"),
@@ -87,8 +102,10 @@ function Blocker({ blocker: { reason, waiting_for, message, until } }) {
 
 function Details({ message }) {
   const { id, state, entry, ancestors, others } = message;
-  const error = message.error ?? entry?.last_error;
-  const errorTitle = { failed: "Error", cancelled: "Reason" }[state] ?? "Last error";
+  // The timeline has the errors that a completed message recovered from.
+  const error = state !== "completed" && (message.error ?? entry?.last_error);
+  const errorTitle =
+    { failed: "Error", cancelled: "Reason", expired: "Reason" }[state] ?? "Last error";
   const json = (title, text) =>
     text &&
     html`
@@ -96,7 +113,7 @@ function Details({ message }) {
     `;
   const noPayload = entry
     ? "The payload is damaged and cannot be shown."
-    : `This message was ${state === "failed" ? "purged" : state}, so its payload and headers are no longer stored.`;
+    : `This message ${state === "failed" ? "was purged" : "is not retained"}, so its payload and headers are no longer stored.`;
   return html`
     ${
       entry?.blocker &&
@@ -119,6 +136,12 @@ function Details({ message }) {
             <//>
           `
         }
+        ${
+          entry?.attempts > 0 &&
+          html`
+            <${Card} title="Attempts"><${Timeline} entry=${entry} /><//>
+          `
+        }
         ${json("Progress", message.progress)} ${json("Result", message.result)}
         ${
           json("Payload", entry?.payload_text) ||
@@ -126,6 +149,7 @@ function Details({ message }) {
             <p class="notice">${noPayload}</p>
           `
         }
+        ${json("Checkpoint", message.checkpoint)}
         ${
           (ancestors.length > 0 || entry?.children) &&
           html`
@@ -156,7 +180,7 @@ const notFound = html`
   <div class="card" data-code="not_found">
     <${Empty}
       title="This message is not in the store"
-      hint="It may have been completed, cancelled or purged. To keep outcomes, set a retention under Limits."
+      hint="It may have been completed, cancelled or purged, or it may have expired. To keep finished messages, set a retention under Limits."
     />
   </div>
 `;

@@ -4,33 +4,42 @@ import { PauseButton } from "../actions/queue.js";
 import { Alert, Empty, Loaded } from "../components/feedback.js";
 import { IconButton } from "../components/icon.js";
 import { MessageTable, Outcomes } from "../components/message-table.js";
-import { Card, Filter, Heading } from "../components/page.js";
+import { Card, Filter, Heading, KindFilter } from "../components/page.js";
+import { RetentionNotice } from "../components/retention.js";
 import { CursorPager, pageSize } from "../components/table.js";
-import { capitalize, number, plural } from "../lib/format.js";
+import { TimeRangeButton } from "../components/time-range.js";
+import { capitalize, number, plural, timeRange } from "../lib/format.js";
 import { html, useLayoutEffect, useState } from "../lib/html.js";
 import { patternOf, useGroups, useMessages } from "../lib/queries.js";
 import { useResource } from "../lib/resource.js";
 import { link, linkWith, navigate } from "../lib/router.js";
-import { inScope, states, sum } from "../lib/status.js";
+import { hasEnded, inScope, retainedStates, states, sum } from "../lib/status.js";
 
 function Tabs({ current = "", count }) {
-  const tab = (state) => html`
-    <a href=${linkWith({ state, group: "" })} aria-current=${state === current && "page"}>
-      ${capitalize(state || "all")}
-      ${
-        count &&
-        html`
-          <span class="badge ${count(state) ? state : ""}">${number(count(state))}</span>
-        `
-      }
-    </a>
-  `;
+  function tab(state) {
+    const range = hasEnded(state) ? {} : { since: "", until: "" };
+    const n = count(state);
+    return html`
+      <a
+        href=${linkWith({ state, group: "", ...range })}
+        aria-current=${state === current && "page"}
+      >
+        ${capitalize(state || "current")}
+        ${
+          n !== undefined &&
+          html`
+            <span class="badge ${n ? state : ""}">${number(n)}</span>
+          `
+        }
+      </a>
+    `;
+  }
   return html`
-    <nav class="tabs" aria-label="States">${["", ...states].map(tab)}</nav>
+    <nav class="tabs" aria-label="States">${["", ...states, ...retainedStates].map(tab)}</nav>
   `;
 }
 
-/** Looks up an exact ID, which also finds completed and cancelled messages. */
+/** Looks up an exact ID, which also finds retained messages. */
 function ExactMatches({ id, queue }) {
   const { data, error } = useResource("find", { id, queue });
   if (!data?.matches.length)
@@ -42,7 +51,8 @@ function ExactMatches({ id, queue }) {
   `;
 }
 
-const Chip = ({ param, label, text }) => html`
+/** Shows a filter. Removing it clears params. */
+const Chip = ({ name, params = [name], label, text }) => html`
   <div class="chip">
     <p>
       <small>${label}</small>
@@ -50,27 +60,31 @@ const Chip = ({ param, label, text }) => html`
     </p>
     <${IconButton}
       icon="close"
-      label="Remove the ${param} filter"
-      onClick=${() => navigate(linkWith({ [param]: "" }))}
+      label="Remove the ${name} filter"
+      onClick=${() => navigate(linkWith(Object.fromEntries(params.map((param) => [param, ""]))))}
     />
   </div>
 `;
 
 export function Messages({ params, status }) {
-  const { queue, state, q, key, group, after } = params;
-  const filter = { queue, q, key, group };
-  const filtered = q || key || group;
+  const { queue, state, q, key, kind, since, until, group, after } = params;
+  const filter = { queue, q, key, kind, since, until, group };
+  const filtered = q || key || kind || since || until || group;
+  const retained = retainedStates.includes(state);
   const page = useMessages({ ...filter, state, after, limit: pageSize }, status.revision);
   const errorGroup = useGroups(group ? filter : null, status).data?.groups[0];
   const pattern = errorGroup && patternOf(errorGroup);
 
   const [selected, setSelected] = useState(new Map());
   const clear = () => setSelected(new Map());
-  useLayoutEffect(clear, [queue, state, q, key, group]);
+  useLayoutEffect(clear, [state, JSON.stringify(filter)]);
 
   const queues = inScope(status, queue);
-  const count = (state) =>
-    state ? sum(queues, state) : sum(queues, "unacked") + sum(queues, "failed");
+  // The store does not count matches, or the messages that are still retained.
+  function count(state) {
+    if (filtered || retainedStates.includes(state)) return undefined;
+    return state ? sum(queues, state) : sum(queues, "unacked") + sum(queues, "failed");
+  }
   const hasFailures = state === "failed" && (group ? errorGroup : page.data?.entries.length > 0);
   const bulk = selected.size
     ? {
@@ -101,7 +115,7 @@ export function Messages({ params, status }) {
       ${
         q &&
         html`
-          <a href=${link("failures", { queue, q })}>Group failures by error</a>
+          <a href=${link("failures", { queue, q, kind })}>Group failures by error</a>
         `
       }
       ${
@@ -119,18 +133,35 @@ export function Messages({ params, status }) {
       `
     }
     <section class="card">
-      <${Tabs} current=${state} count=${!filtered && count} />
+      <${Tabs} current=${state} count=${count} />
+      ${
+        retained &&
+        html`
+          <${RetentionNotice} queues=${queues} state=${state} />
+        `
+      }
+      ${
+        (since || until) &&
+        html`
+          <${Chip}
+            name="time"
+            params=${["since", "until"]}
+            label="Ended"
+            text=${timeRange(filter)}
+          />
+        `
+      }
       ${
         key &&
         html`
-          <${Chip} param="key" label="Key" text=${key} />
+          <${Chip} name="key" label="Key" text=${key} />
         `
       }
       ${
         group &&
         html`
           <${Chip}
-            param="group"
+            name="group"
             label=${
               errorGroup ? `${plural(errorGroup.count, "message")} failed with` : "Error group"
             }
@@ -140,6 +171,13 @@ export function Messages({ params, status }) {
       }
       <div class="toolbar">
         <${Filter} label="Filter by ID, key or error" value=${q} />
+        <${KindFilter} value=${kind} />
+        ${
+          hasEnded(state) &&
+          html`
+            <${TimeRangeButton} since=${since} until=${until} />
+          `
+        }
         <div class="actions">
           ${
             selected.size > 0 &&
@@ -165,7 +203,7 @@ export function Messages({ params, status }) {
       <${CursorPager}
         after=${after}
         next=${page.data?.next}
-        total=${filtered ? errorGroup?.count : count(state)}
+        total=${errorGroup?.count ?? count(state)}
       />
     </section>
   `;

@@ -18,23 +18,18 @@ const throughput = [
 const backlog = states.map((state) => ({ field: state, label: capitalize(state), color: state }));
 
 function Totals({ queues, queue }) {
-  const tile = (state) => html`
+  const tile = (state, count) => html`
     <a class="card ${state}" href=${stateLink(state, queue)}>
       <span class="dot">${capitalize(state)}</span>
-      <strong>${number(sum(queues, state))}</strong>
+      <strong>${number(count)}</strong>
     </a>
   `;
-  const completed = sum(
-    queues.map((q) => q.counters),
-    "completed",
-  );
+  const counters = queues.map((q) => q.counters);
+  const expired = sum(counters, "expired");
   return html`
     <div class="totals">
-      ${states.map(tile)}
-      <div class="card completed">
-        <span class="dot">Completed</span>
-        <strong>${number(completed)}</strong>
-      </div>
+      ${states.map((state) => tile(state, sum(queues, state)))}
+      ${tile("completed", sum(counters, "completed"))} ${expired > 0 && tile("expired", expired)}
     </div>
   `;
 }

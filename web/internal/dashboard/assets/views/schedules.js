@@ -3,12 +3,13 @@ import { ConfirmButton, Dialog, openDialog } from "../components/dialog.js";
 import { Empty, Loaded } from "../components/feedback.js";
 import { Filter, Heading, matches } from "../components/page.js";
 import { actionsTitle, paginate, Table } from "../components/table.js";
-import { Facts, Name, Time } from "../components/text.js";
+import { Badge, Facts, Name, Time } from "../components/text.js";
 import { getText, post } from "../lib/api.js";
 import { dateTime, duration, number } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { members } from "../lib/json.js";
 import { useResource } from "../lib/resource.js";
+import { messageLink } from "../lib/router.js";
 
 async function load(...request) {
   const { periodic } = members(await getText(...request));
@@ -24,6 +25,8 @@ function Details({ schedule }) {
     Queue: schedule.queue,
     Runs: timing(schedule),
     "Next run": schedule.next && dateTime(schedule.next),
+    "Last run": schedule.last_run ? dateTime(schedule.last_run) : "Never",
+    "Last error": schedule.last_outcome?.error,
     "Missed runs": schedule.skip_missed ? "Skipped" : "Combined into one",
     "If one is waiting": schedule.keep_all ? "Keep every run" : "Skip the new run",
     "Skipped runs": number(schedule.skipped),
@@ -33,6 +36,46 @@ function Details({ schedule }) {
       <${Facts} facts=${facts} />
       <${JSONCard} title="Message" text=${schedule.message} name=${schedule.name} />
     <//>
+  `;
+}
+
+/** Links to the latest message, if the store still knows it. */
+function LastRun({ schedule: { last_run, last_outcome } }) {
+  if (!last_outcome)
+    return html`
+      <span class="muted">Never</span>
+    `;
+  const time = html`
+    <${Time} value=${last_run} />
+  `;
+  if (last_outcome.state === "unknown") {
+    return html`
+      <div class="labels">
+        ${time}
+        <span class="muted" title="Set a retention to see how it ended.">not retained</span>
+      </div>
+    `;
+  }
+  return html`
+    <a class="labels" href=${messageLink(last_outcome)} title=${last_outcome.error}>
+      ${time}
+      <${Badge} state=${last_outcome.state} />
+    </a>
+  `;
+}
+
+function runButton({ queue, name }) {
+  async function run() {
+    const { id, kept } = await post("run-periodic", { queue, name });
+    return kept ? `Nothing was added, because ${id} has not finished.` : `Enqueued ${id}.`;
+  }
+  return html`
+    <${ConfirmButton}
+      label="Run now"
+      title="Run ${name} now?"
+      text="Its message is enqueued in ${queue}. The time of the next run does not change."
+      run=${run}
+    />
   `;
 }
 
@@ -57,6 +100,7 @@ const columns = [
       >
         <${Name} text=${schedule.name} />
       </button>
+      <small class="line narrow">${`${schedule.queue} · ${timing(schedule)}`}</small>
     `,
   },
   {
@@ -75,17 +119,30 @@ const columns = [
   },
   {
     title: "Skipped",
-    class: "wide short",
+    class: "widest short",
     cell: ({ keep_all, skipped }) => (keep_all && !skipped ? "Keeps all" : number(skipped)),
   },
   {
+    title: "Last run",
+    class: "last-run",
+    cell: (schedule) => html`
+      <${LastRun} schedule=${schedule} />
+    `,
+  },
+  {
     title: "Next run",
-    class: "short",
+    class: "short next-run",
     cell: ({ next }) => html`
       <${Time} value=${next} />
     `,
   },
-  { title: actionsTitle, class: "short end", cell: deleteButton },
+  {
+    title: actionsTitle,
+    class: "buttons",
+    cell: (schedule) => html`
+      <div class="actions">${runButton(schedule)}${deleteButton(schedule)}</div>
+    `,
+  },
 ];
 
 const empty = html`
@@ -109,7 +166,7 @@ export function Schedules({ params, status }) {
   }
   return html`
     <${Heading} title="Schedules" status=${status} queue=${params.queue} />
-    <section class="card">
+    <section class="card schedules">
       <div class="toolbar"><${Filter} label="Filter schedules" value=${params.q} /></div>
       <${Loaded} resource=${schedules} render=${table} />
     </section>
