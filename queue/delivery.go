@@ -25,7 +25,8 @@ type attachment = attach.Slot[Change, Outcome]
 //
 // Calls accumulate. A handler may call OnAck from several goroutines, and on
 // copies of its delivery, until it returns. It must not modify the payloads
-// afterwards.
+// afterwards. A call while a worker.Step is running fails the message, because a
+// later attempt may skip that step.
 //
 // Store.Ack sees only a receipt and ignores follow-ups. Without a worker,
 // pass an [AckChange] and the changes to Store.Update.
@@ -44,7 +45,8 @@ func (d *Delivery) OnAck(changes ...Change) {
 // encoded as by a [Queue], to at most 16 KiB. The last call counts.
 //
 // An invalid value returns a *FieldError. Unless the handler sets another, the
-// worker then fails the message instead of acking it.
+// worker then fails the message instead of acking it. So it does after a call
+// while a worker.Step is running, as for OnAck.
 func (d *Delivery) SetResult(value any) error {
 	result, err := encodeValue("Result", value, rules.MaxInlineBytes)
 	attach.Of(d).SetResult(result, err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/queue"
 )
 
@@ -16,7 +17,7 @@ import (
 // caller has bound d. save makes a checkpoint durable.
 func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolicy, save func([]byte) error, done func(verdict)) {
 	failures := d.Failures
-	steps := &journal{receipt: d.Receipt, checkpoint: d.Checkpoint, save: save}
+	steps := &journal{receipt: d.Receipt, checkpoint: d.Checkpoint, save: save, edits: attach.Of(&d).Edits}
 	ctx = context.WithValue(ctx, journalKey{}, steps)
 	go func() {
 		var v verdict

@@ -74,8 +74,12 @@ func (w *worker) refuseFollowUp(m *job, index int, err error) {
 	}
 }
 
-// failAttempt replaces an ack that the store has refused with a failure.
+// failAttempt replaces a settlement that the store has refused with a failure.
 func (w *worker) failAttempt(m *job, err error) {
 	m.uncertain = false // an earlier try would have been refused too
-	m.settleAs(failed(err, err.Error(), m.source.o.Retry, m.d.Failures).capped(m.d.Failures), w.o.hooks)
+	v := failed(err, err.Error(), m.source.o.Retry, m.d.Failures)
+	if a := directiveIn(err); a != nil {
+		v = a.verdict(v)
+	}
+	m.settleAs(v.capped(m.d.Failures), w.o.hooks)
 }

@@ -19,6 +19,7 @@ import (
 type journal struct {
 	receipt queue.Receipt
 	save    func(checkpoint []byte) error // makes it durable
+	edits   func() int                    // grows with each OnAck and SetResult
 
 	// saving is held during save, so that an older checkpoint never replaces a
 	// newer one. It is taken before mu.
@@ -123,7 +124,10 @@ func (j *journal) finish(name string, result []byte) error {
 	j.mu.Lock()
 	checkpoint, count := j.checkpoint, len(j.steps)
 	j.mu.Unlock()
-	if err := j.save(checkpoint); err != nil {
+	switch err := j.save(checkpoint); {
+	case errors.Is(err, queue.ErrInvalidPayload): // the handler has saved its own checkpoint
+		return j.fail(name, err)
+	case err != nil:
 		return j.stop(fmt.Errorf("step %q finished, but was not saved: %w", name, err))
 	}
 	j.saved = count

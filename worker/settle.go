@@ -81,6 +81,8 @@ func (w *worker) refuse(m *job, err error) {
 		w.full(m, err)
 	case errors.Is(err, queue.ErrFull):
 		w.retrySettling(m, err)
+	case errors.Is(err, queue.ErrInvalidPayload) && m.verdict.sleeps:
+		w.failAttempt(m, Fail(fmt.Errorf("the store refused the sleep: %w", err)))
 	case errors.Is(err, queue.ErrTooLarge) && m.verdict.acks():
 		w.failAttempt(m, fmt.Errorf("the store refused the ack: %w", err))
 	case errors.Is(err, queue.ErrTooLarge), w.fatal(err), w.o.StoreFailures > 0 && m.tries+1 >= w.o.StoreFailures:

@@ -25,8 +25,8 @@ import (
 //
 // The result is encoded as JSON, and Step always returns the decoded value, so
 // the first attempt sees what later ones will. Use struct{} for no result. Code
-// outside steps runs in every attempt. Call OnAck and SetResult there, because a
-// skipped step attaches nothing.
+// outside steps runs in every attempt. Call OnAck and SetResult there, while no
+// step is running in any goroutine: a skipped step could attach nothing.
 //
 // Steps are matched by name, not by order, and may be concurrent or nested. A
 // name has 1 to 128 bytes and no control characters. A renamed step runs again.
@@ -38,10 +38,11 @@ import (
 // saved.
 //
 // These errors fail the message at once, because a retry would not help: an
-// invalid or repeated name (queue.ErrInvalid); a result that cannot be encoded or
-// decoded as T, or a checkpoint that Step did not write (queue.ErrInvalidPayload);
-// and more than 64 KiB of steps (queue.ErrTooLarge), of which each takes about 60
-// bytes besides its name and result.
+// invalid or repeated name, or OnAck or SetResult while f runs (queue.ErrInvalid);
+// a result that cannot be encoded or decoded as T, or a checkpoint that Step did
+// not write (queue.ErrInvalidPayload); and more than 64 KiB of steps
+// (queue.ErrTooLarge), of which each takes about 60 bytes besides its name and
+// result.
 //
 // Step waits for a store that is unavailable until the attempt's context ends.
 // It tries a save that fails otherwise Options.StoreFailures times (20 if that
@@ -79,11 +80,16 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 			j.free(name)
 		}
 	}()
+	edits := j.edits()
 	value, err := f(ctx)
 	if err != nil {
 		return zero, fmt.Errorf("step %q: %w", name, err)
 	}
 	succeeded = true
+	if j.edits() != edits {
+		// The step stays unsaved, or reprocessing would skip it and lose them.
+		return zero, j.fail(name, errAttachedInStep)
+	}
 
 	encoded := queue.New[T](nil, j.receipt.Queue).Message(value, queue.EnqueueOptions{})
 	if encoded.Err != nil {
@@ -102,6 +108,9 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 	}
 	return value, nil
 }
+
+var errAttachedInStep = fmt.Errorf("OnAck or SetResult was called while it ran, and would be lost when a later attempt skips it; "+
+	"return the data from the step, and make that call when no step is running: %w", queue.ErrInvalid)
 
 // Sleep is a step that waits for d without occupying a slot. The first time, it
 // returns an error, which the handler must return. The worker then records the

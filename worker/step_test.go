@@ -145,6 +145,46 @@ func TestStepMistakesFailTheMessage(t *testing.T) {
 	}
 }
 
+func TestAttachingInAStepFailsTheMessage(t *testing.T) {
+	for name, attach := range map[string]func(*queue.Received[string]){
+		"OnAck":     func(m *queue.Received[string]) { m.OnAck(queue.EnqueueChange{Queue: "next"}) },
+		"SetResult": func(m *queue.Received[string]) { _ = m.SetResult(1) },
+	} {
+		r := Try(t.Context(), func(ctx context.Context, m *queue.Received[string]) error {
+			attach(m)
+			_, _ = Step(ctx, "clean", returning(1))
+			attach(m)
+			_, _ = Step(ctx, "attaches", func(context.Context) (int, error) {
+				var helper sync.WaitGroup
+				helper.Go(func() { attach(m) })
+				helper.Wait()
+				return 1, nil
+			})
+			return nil
+		}, "", TryOptions{})
+		want(t, name, fmt.Sprint(r.Action, stepNames(r.Checkpoint), errors.Is(r.Err, queue.ErrInvalid)), "fail[clean] true")
+	}
+}
+
+func TestStepAfterTheHandlersOwnCheckpoint(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("step", "sleep")
+		w := s.start(Options{}, func(ctx context.Context, m *queue.Received[string]) error {
+			want(t, "save", s.store.SaveCheckpoint(ctx, m.Receipt, []byte("7")), nil)
+			if m.ID == "sleep" {
+				return Sleep(ctx, "nap", time.Hour)
+			}
+			return s.twoSteps(ctx, m)
+		})
+		s.pass(time.Minute)
+		w.wantStop()
+		for _, id := range []string{"step", "sleep"} {
+			e := must(s.store.ShowFailed(s.t.Context(), queue.Ref{Queue: "mail", ID: id}))
+			want(t, id, fmt.Sprintf("attempts %d, checkpoint %s", e.Attempts, e.Checkpoint), "attempts 1, checkpoint 7")
+		}
+	})
+}
+
 func TestFailedStepMayBeCalledAgain(t *testing.T) {
 	r := tryWith(nil, func(ctx context.Context) error {
 		_, _ = Step(ctx, "a", func(context.Context) (int, error) { return 0, errors.New("try again") })
@@ -360,7 +400,7 @@ func TestOnlyExpiriesSinceTheLastStepMakeASuspect(t *testing.T) {
 				s.reapTimes("mail", "suspect", 8)
 				r := must(s.store.Load(s.t.Context(), "mail", "suspect", queue.LoadOptions{})).Receipt
 				if c.saves {
-					must(s.store.Update(s.t.Context(), queue.CheckpointChange{Receipt: r, Checkpoint: []byte(`{"steps":[]}`)}))
+					must(s.store.Update(s.t.Context(), queue.CheckpointChange{Receipt: r, Checkpoint: []byte(`{"holdfast_steps":[]}`)}))
 				}
 				must(s.store.Reap(s.t.Context(), queue.ReapOptions{Receipt: &r}))
 				w := start(s)

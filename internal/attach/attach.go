@@ -28,6 +28,7 @@ type State[C, O any] struct {
 	changes   []C
 	result    []byte
 	resultErr error
+	edits     int
 }
 
 // Bind prepares d for a handler, with nothing attached.
@@ -49,6 +50,14 @@ func (s *State[C, O]) Add(changes ...C) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.changes = append(s.changes, changes...)
+	s.edits += len(changes)
+}
+
+// Edits returns a number that grows whenever a follow-up or a result is attached.
+func (s *State[C, O]) Edits() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.edits
 }
 
 // Len returns the number of follow-ups.
@@ -80,6 +89,7 @@ func (s *State[C, O]) SetResult(result []byte, err error) {
 	defer s.mu.Unlock()
 	s.result = result
 	s.resultErr = err
+	s.edits++
 }
 
 // Result returns the arguments of the last SetResult.

@@ -3,6 +3,7 @@ package core
 import (
 	"bytes"
 
+	"example.com/holdfast/internal/steplog"
 	"example.com/holdfast/queue"
 )
 
@@ -14,9 +15,13 @@ func (tx *Tx) saveCheckpoint(r queue.Receipt, checkpoint []byte) error {
 	if err != nil {
 		return err
 	}
-	if old := s.Claimed.meta().Checkpoint; old != nil && old.Size == int64(len(checkpoint)) {
-		if data, damage := tx.payload(old); damage == "" && bytes.Equal(data, checkpoint) {
+	if p := s.Claimed.meta().Checkpoint; p != nil {
+		switch old, damage := tx.payload(p); {
+		case damage != "": // anything may replace it
+		case bytes.Equal(old, checkpoint):
 			return nil
+		case steplog.Is(old) != steplog.Is(checkpoint):
+			return mixedCheckpoint()
 		}
 	}
 	// A job that resumes has started in time.

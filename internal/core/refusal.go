@@ -34,6 +34,7 @@ func Refusals() map[string]any {
 		"flowFailed":        flowFailed,
 		"queueFull":         queueFull,
 		"tooLate":           tooLate,
+		"mixedCheckpoint":   mixedCheckpoint,
 		"tooManyPeriodic":   tooManyPeriodic,
 		"unfinishedRemoval": unfinishedRemoval,
 		"tickPending":       func() error { return tickPending{} },
@@ -75,6 +76,11 @@ func queueFull(name string, limit int64) error {
 
 func tooLate(name, id string, notAfter int64) error {
 	return fmt.Errorf("%s/%s expired at %s: %w", name, id, timeText(notAfter), queue.ErrNotFound)
+}
+
+func mixedCheckpoint() error {
+	const reason = "cannot hold both steps and a value of the job's own; use only one, or return the value from a step"
+	return &queue.FieldError{Field: "Checkpoint", Reason: reason, Err: queue.ErrInvalidPayload}
 }
 
 func tooManyPeriodic(name string) error {

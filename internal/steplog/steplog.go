@@ -1,7 +1,7 @@
 // Package steplog defines the checkpoint that worker.Step and worker.Sleep write,
 // and that the command and the dashboard display:
 //
-//	{"steps":[
+//	{"holdfast_steps":[
 //	  {"name":"upload","attempt":1,"at":1798249351000,"result":{"etag":"9a0"}},
 //	  {"name":"cool-off","attempt":1,"at":1798249351020,"until":1798252951020}
 //	]}
@@ -29,8 +29,12 @@ type Step struct {
 func (s Step) IsSleep() bool { return len(s.Result) == 0 }
 
 type checkpoint struct {
-	Steps []Step `json:"steps"`
+	Steps []Step `json:"holdfast_steps"`
 }
+
+// Is reports whether a checkpoint starts as Encode writes it. The engines use it
+// to keep steps and other checkpoints from replacing each other.
+func Is(data []byte) bool { return bytes.HasPrefix(data, []byte(`{"holdfast_steps":`)) }
 
 // ErrForeign is returned for a checkpoint in any other format.
 var ErrForeign = errors.New("the checkpoint is not a list of steps")
@@ -43,7 +47,7 @@ func Decode(data []byte) ([]Step, error) {
 	var c checkpoint
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields() // Encode would drop them
-	if decoder.Decode(&c) != nil || c.Steps == nil {
+	if !Is(data) || decoder.Decode(&c) != nil || c.Steps == nil {
 		return nil, ErrForeign
 	}
 	for _, s := range c.Steps {

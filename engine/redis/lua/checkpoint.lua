@@ -17,10 +17,19 @@ function tx.newCheckpoint(data)
   return {Payload = name, Size = #data}
 end
 
+-- isSteps is steplog.Is.
+local function isSteps(data)
+  return string.find(data, '^{"holdfast_steps":') ~= nil
+end
+
 function tx.saveCheckpoint(r, data)
   local q, s = tx.claimed(r)
   local old = tx.checkpointOf(s.Claimed)
-  if old and old.Size == #data and readPayload(old.Payload) == data then return end
+  local stored = old and readPayload(old.Payload)
+  if stored and #stored == old.Size then -- anything may replace a damaged one
+    if stored == data then return end
+    if isSteps(stored) ~= isSteps(data) then refuse('mixedCheckpoint') end
+  end
   if old then removePayload(old.Payload) end
   local m = copyMessage(s.Claimed)
   m.Meta = {}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/steplog"
 	"example.com/holdfast/queue"
 )
 
@@ -13,6 +14,7 @@ var checkpointCases = []testCase{
 	{"reaches every later attempt", checkpointDelivered},
 	{"needs a valid receipt", checkpointReceipt},
 	{"invalid values", checkpointInvalid},
+	{"steps and other values do not replace each other", checkpointMixed},
 	{"a change restarts the count of expiries", checkpointExpiries},
 	{"a limit on all expiries", checkpointTotalExpiries},
 	{"saved after a reap", checkpointAfterReap},
@@ -87,6 +89,19 @@ func checkpointInvalid(s *fixture) {
 		}
 	}
 	equal(s, "bytes kept", len(s.entry(mail, "a").Checkpoint), len(largest))
+}
+
+func checkpointMixed(s *fixture) {
+	steps, err := steplog.Encode([]steplog.Step{{Name: "a"}})
+	s.must(err)
+	const own = `{"steps":[{"name":"a"}]}`
+	for id, c := range map[string]struct{ first, second string }{"a": {string(steps), own}, "b": {own, string(steps)}} {
+		s.put(mail, id)
+		r := s.take(mail, id).Receipt
+		s.saveCheckpoint(r, c.first)
+		s.refuses(queue.ErrInvalidPayload, func() error { return s.Store.SaveCheckpoint(s.ctx, r, []byte(c.second)) })
+		equal(s, "kept", string(s.entry(mail, id).Checkpoint), c.first)
+	}
 }
 
 func checkpointExpiries(s *fixture) {

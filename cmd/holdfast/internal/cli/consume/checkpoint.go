@@ -22,7 +22,7 @@ func CheckpointCommand(sess *session.Session) *cobra.Command {
 checkpoint. Later attempts get it from claim and load, and in HOLDFAST_CHECKPOINT
 under "holdfast work". Saving the command's own checkpoint there prints nothing.
 
-A job uses either this command or "holdfast step", which writes the checkpoint.`,
+A job uses either this command or "holdfast step". The second kind is refused.`,
 		Example: `  holdfast checkpoint "$receipt" '{"offset":4096}'`,
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
