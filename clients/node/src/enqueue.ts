@@ -38,6 +38,7 @@ export async function enqueue(
   message: Message,
   signal?: AbortSignal,
 ): Promise<Enqueued> {
+  checkOptions(message);
   // This copy has strings for dates, and ignores later changes to the payload.
   const request: Schemas["EnqueueIn"] = JSON.parse(JSON.stringify({ ...message, queue }));
   checkSize("the message", request, maxRequestBytes);
@@ -68,6 +69,15 @@ export async function enqueue(
   return { queue, id, generation, kept: kept && id !== generatedID };
 }
 
+/** Refuses values that JSON turns into null, which the server would take for "not set". */
+function checkOptions({ payload: _, ...options }: Message): void {
+  for (const [field, value] of Object.entries(options)) {
+    if ((typeof value === "number" || value instanceof Date) && !Number.isFinite(Number(value))) {
+      throw new HoldfastError("invalid", `enqueue: ${field} is ${value}, must be a finite number or a valid time`);
+    }
+  }
+}
+
 /** Returns a UUIDv7, as the server would. */
 function timeOrderedID(): string {
   const time = Date.now().toString(16).padStart(12, "0");
@@ -80,6 +90,7 @@ export async function enqueueAndWait(
   message: Message,
   signal?: AbortSignal,
 ): Promise<Outcome> {
+  checkOptions(message);
   const retention_ms = await retentionFor(connection, queue, message, signal);
   const { id, generation } = await enqueue(connection, queue, { ...message, retention_ms }, signal);
   const ref = { queue, id, generation };

@@ -24,8 +24,11 @@ export interface Job<Payload = unknown, Checkpoint = unknown>
   /** Aborts with an {@link Interrupted} when the handler should give up and throw. */
   signal: AbortSignal;
 
-  /** Stores a JSON value of at most 1 KiB for the dashboard and the outcome. */
-  setProgress(progress: unknown): Promise<void>;
+  /**
+   * Reports a JSON value of at most 1 KiB for the dashboard and the outcome, without
+   * waiting for the server. The worker sends the latest one about once a second.
+   */
+  setProgress(progress: unknown): void;
 }
 
 /**
@@ -50,6 +53,8 @@ const maxResultBytes = 16 << 10;
 const maxCheckpointBytes = 64 << 10;
 const maxProgressBytes = 1024;
 const maxCauseLength = 1024;
+const maxCauseDepth = 4;
+const progressEveryMs = 1000;
 
 /** An Attempt runs the handler for one delivery, renews its lease and settles it. */
 export class Attempt {
@@ -62,6 +67,9 @@ export class Attempt {
   /** Resolves when all requested saves have ended. */
   #saves: Promise<unknown> = Promise.resolve();
 
+  /** The latest progress, until it is sent. */
+  #progress?: unknown;
+
   /** The pause that the handler has thrown. Without a group, it is for the queue. */
   pause?: { error: Pause; group?: string };
 
@@ -72,9 +80,9 @@ export class Attempt {
       ...delivery,
       signal: this.#interrupted.signal,
       saveCheckpoint: (checkpoint) => this.#save(checkpoint),
-      setProgress: async (progress) => {
+      setProgress: (progress) => {
         checkSize("the progress", progress, maxProgressBytes);
-        await this.#extend(progress);
+        this.#progress = snapshot(progress);
       },
     };
   }
@@ -114,9 +122,14 @@ export class Attempt {
 
   async #keepLease(): Promise<void> {
     const { signal } = this.#returned;
+    const renewEveryMs = this.#host.leaseMs / 3;
+    let renewAt = performance.now() + renewEveryMs;
     for (;;) {
-      await pause(this.#host.leaseMs / 3, signal);
+      const left = Math.max(0, renewAt - performance.now());
+      await pause(Math.min(left, progressEveryMs), signal);
       if (signal.aborted) return;
+      if (left > progressEveryMs && this.#progress === undefined) continue;
+      renewAt = performance.now() + renewEveryMs;
       try {
         await this.#extend();
       } catch (error) {
@@ -127,15 +140,16 @@ export class Attempt {
     }
   }
 
-  async #extend(progress?: unknown): Promise<void> {
+  async #extend(): Promise<void> {
+    const progress = this.#progress;
+    this.#progress = undefined;
     const { cancelling } = await this.#send("extend", { receipt: this.#receipt, lease_ms: this.#host.leaseMs, progress });
     if (cancelling) this.interrupt("cancelled");
   }
 
   async #save(value: unknown): Promise<void> {
     checkSize("the checkpoint", value, maxCheckpointBytes);
-    // The handler may change its value while the request waits.
-    const checkpoint: unknown = JSON.parse(JSON.stringify(value) ?? "null");
+    const checkpoint = snapshot(value);
     const saved = this.#saves.then(() => this.#send("checkpoint", { receipt: this.#receipt, checkpoint }));
     this.#saves = saved.catch(() => {});
     await saved;
@@ -196,14 +210,22 @@ export class Attempt {
   }
 }
 
+/** Copies a value, which the handler may change while a request waits. */
+function snapshot(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value) ?? "null");
+}
+
 function isInvalid(error: unknown): boolean {
   return error instanceof HoldfastError && (error.status === 400 || error.status === 413);
 }
 
 /** Returns the text of an error and its causes, without which fetch says only "fetch failed". */
 export function describe(error: unknown, depth = 0): string {
-  if (!(error instanceof Error)) return (typeof error === "string" && error) || inspect(error);
-  const text = error.message || error.name;
-  const described = error.cause === undefined || error instanceof HoldfastError || depth >= 4;
-  return described ? text : `${text}: ${describe(error.cause, depth + 1)}`;
+  if (!(error instanceof Error) || depth > maxCauseDepth) return (typeof error === "string" && error) || inspect(error);
+  const text = error.message ? describe(error.message, depth + 1) : error.name; // it need not be a string
+  if (error instanceof HoldfastError) return text;
+  // Node reports a refused connection to a name with several addresses as an AggregateError.
+  const causes = error instanceof AggregateError ? [error.errors, error.cause].flat() : [error.cause];
+  const details = causes.filter((cause) => cause !== undefined).map((cause) => describe(cause, depth + 1));
+  return details.length === 0 ? text : `${text}: ${details.join("; ")}`;
 }

@@ -111,3 +111,11 @@ serverTest("more waits than the server has connections all end", async (f) => {
   assert.deepEqual((await outcomes).map((outcome) => outcome.result), numbers);
   assert.deepEqual(f.errors, []);
 });
+
+serverTest("an invalid number or date is refused instead of ignored", async (f) => {
+  for (const option of [{ delay_ms: NaN }, { not_before: new Date("tomorrow") }, { retention_ms: NaN }]) {
+    const refusal = { code: "invalid", message: new RegExp(Object.keys(option)[0]!) };
+    await assert.rejects(f.client.enqueue("q", { payload: 1, ...option }), refusal);
+    await assert.rejects(f.client.enqueueAndWait("q", { payload: 1, ...option }), refusal);
+  }
+});

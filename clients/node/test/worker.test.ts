@@ -111,7 +111,8 @@ async function startEndless(f: Fixture) {
 serverTest("cancelling a message aborts its signal", async (f) => {
   const { ref, job, code } = await startEndless(f);
   const { queue, id } = ref;
-  await job.setProgress({ done: 1 });
+  job.setProgress({ done: 1 });
+  await f.until(async () => (await f.entry(ref)).progress);
   assert.deepEqual((await f.entry(ref)).progress, { done: 1 });
   await f.client.post("cancel", { queue, id });
   assert.equal(await code, "cancelled");
@@ -182,4 +183,28 @@ serverTest("a worker that cannot work says so", async (f) => {
   await assert.rejects(stranger.work("q", () => {}), { code: "unauthorized" });
   await assert.rejects(f.client.work("", () => {}), { code: "invalid_name" });
   await assert.rejects(f.client.work("q", () => {}, { concurrency: 0 }), /concurrency is 0/);
+});
+
+serverTest("progress needs no await, and cannot outlive its job", async (f) => {
+  const client = await f.proxied(() => {});
+  const handler = (job: Job) => {
+    for (let i = 0; i < 100; i++) job.setProgress(i);
+  };
+  const stop = f.work(handler, {}, client);
+  assert.equal((await f.client.enqueueAndWait("q", { payload: 1 })).state, "completed");
+  await stop();
+  assert.equal(f.requests.get("extend"), undefined);
+  assert.deepEqual(f.errors, []);
+});
+
+serverTest("unusual errors are recorded", async (f) => {
+  const refused = new AggregateError([new Error("refused ::1"), new Error("refused 127.0.0.1")]);
+  const errors = {
+    "fetch failed: AggregateError: refused ::1; refused 127.0.0.1": new Error("fetch failed", { cause: refused }),
+    "{ status: 503 }": Object.assign(new Error(), { message: { status: 503 } }),
+  };
+  f.work<keyof typeof errors>((job) => Promise.reject(errors[job.payload]), { maxFailures: 1 });
+  for (const text of Object.keys(errors)) {
+    assert.equal((await f.client.enqueueAndWait("q", { payload: text })).error, text);
+  }
 });
