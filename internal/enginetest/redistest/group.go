@@ -102,8 +102,7 @@ func StartSentinel(t testing.TB, o Options) *Group {
 func StartCluster(t testing.TB, o Options) *Group {
 	t.Helper()
 	o.cluster = true
-	all := startNodes(t, 5, o, fmt.Sprint("cluster-node-timeout ", cmp.Or(o.DownAfter, 1500*time.Millisecond).Milliseconds()),
-		"cluster-replica-validity-factor 0",
+	all := startNodes(t, 5, o, "cluster-node-timeout 1500", "cluster-replica-validity-factor 0",
 		"cluster-allow-replica-migration no", "repl-ping-replica-period 1")
 	g := &Group{Nodes: all[:3:3], Voters: all[3:]}
 	primary := all[0]
@@ -129,6 +128,12 @@ func StartCluster(t testing.TB, o Options) *Group {
 	for _, s := range all {
 		s.awaitReply(t, "slave "+id, 2, "CLUSTER", "NODES")
 		s.awaitReply(t, "cluster_state:ok", 1, "CLUSTER", "INFO")
+	}
+	if o.DownAfter != 0 { // only now, because a long timeout also slows the gossip
+		for _, s := range all {
+			s.Must(t, "CONFIG", "SET", "cluster-node-timeout", fmt.Sprint(o.DownAfter.Milliseconds()))
+			s.Must(t, "CONFIG", "REWRITE")
+		}
 	}
 	return g
 }
