@@ -35,6 +35,7 @@ type QueueFacts struct {
 	WaitingSince int64 // the ready messages have seen no claim since then
 	RateLimited  bool
 	GroupsHeld   bool   // every ready message waits for its group
+	HoldEnds     bool   // some group is held until a known time
 	OverdueSince int64  // the earliest end of an expired lease
 	LeaseAhead   string // ID of a message that was leased while the clock was ahead
 	LeasedAt     int64  // when that lease was last renewed
@@ -88,6 +89,7 @@ func (q *queueTx) facts() QueueFacts {
 	out.Status = q.status()
 	q.refreshGroups(0)
 	out.GroupsHeld = q.Counts.Held > 0 && out.Status.Ready == uint64(q.Counts.Held)
+	out.HoldEnds = q.nextHoldEnd() != 0
 	_, refill := q.allowance()
 	out.RateLimited = refill != 0
 	if out.Status.Processing > 0 {

@@ -126,8 +126,16 @@ func (j judge) waiting(q QueueFacts) {
 			f.Detail += " until " + timeText(s.PausedUntil.UnixMilli())
 		}
 		f.Remedy = "resume it: holdfast resume " + q.Name
+	case q.GroupsHeld && q.HoldEnds:
+		return // a pause or a rate limit is working, and has a known end
+	case q.GroupsHeld && s.Processing == 0:
+		f.Code = diag.FindingPaused
+		f.Detail = waited + "; their groups are paused"
+		f.Remedy = "resume the groups that this lists as paused: holdfast groups " + q.Name
 	case q.GroupsHeld:
-		return // their pauses and limits are working, and delay no other group
+		f.Code = diag.FindingLimited
+		f.Detail = waited + "; their groups are paused or at their concurrency limit"
+		f.Remedy = "resume them, or check what is taking so long: holdfast groups " + q.Name
 	case limit > 0 && s.Processing >= limit:
 		f.Code = diag.FindingLimited
 		f.Detail = fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)

@@ -65,6 +65,7 @@ function Queue:facts()
   out.Status = self:status()
   self:refreshGroups(0)
   out.GroupsHeld = n.held > 0 and out.Status.Ready == n.held
+  out.HoldEnds = self:nextHoldEnd() ~= nil
   out.RateLimited = select(2, self:allowance()) ~= nil
   if out.Status.Processing > 0 then self:addLeaseFacts(out) end
   if out.Status.Pending > 0 then self:addUnhandledFacts(out) end

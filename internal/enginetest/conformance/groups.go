@@ -300,6 +300,11 @@ func groupHealth(s *fixture) {
 	s.wantFindings("warning unclaimed mail")
 	s.ack(s.take(mail, "a2").Receipt)
 	s.Advance(rules.DefaultMaxWait)
+	s.wantFindings("warning limited mail")
+	s.ack(ds[1].Receipt)
+	s.ack(s.take(mail, "b2").Receipt)
+	s.Advance(rules.DefaultMaxWait)
+	s.wantFindings("warning paused mail")
 	s.resumeGroup("p")
 	s.wantFindings("")
 }

@@ -149,6 +149,13 @@ func (s *sim) expectReadyFindings(e expectation, j *job, aged bool) {
 	if s.atConcurrencyLimit(j.queue) {
 		e.add(diag.FindingLimited, j.queue, false)
 	}
+	if _, objection := s.explainGroupConcurrency(j); objection == "" {
+		e.add(diag.FindingLimited, j.queue, false)
+	}
+	if j.message.Group == stoppedGroup { // reported once no other message is ready
+		e.add(diag.FindingPaused, j.queue, false)
+		e.add(diag.FindingLimited, j.queue, false)
+	}
 }
 
 func (s *sim) expectLeaseFindings(e expectation, j *job, stored queue.Entry, aged bool) {
