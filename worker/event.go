@@ -73,6 +73,7 @@ type Event struct {
 	Fence   uint64
 
 	MessageKind string // queue.Message.Kind, of a claimed message
+	Group       string // queue.Message.Group, of a claimed message
 
 	Action     Action        // requested by the handler; empty if it has not returned
 	Failures   uint64        // of the message, including this one
@@ -88,7 +89,7 @@ type Event struct {
 // eventFor returns an event that identifies m.
 func eventFor(kind EventKind, m *job) Event {
 	r := m.d.Receipt
-	return Event{Kind: kind, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Fence: m.d.Fence, MessageKind: m.d.Kind, Failures: m.d.Failures}
+	return Event{Kind: kind, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Fence: m.d.Fence, MessageKind: m.d.Kind, Group: m.d.Group, Failures: m.d.Failures}
 }
 
 // logMessages describes the events whose kind alone would be unclear in a log.
@@ -178,6 +179,7 @@ func (e Event) attrs(cause string) []slog.Attr {
 	text("queue", e.Queue)
 	text("id", e.ID)
 	text("kind", e.MessageKind)
+	text("group", e.Group)
 	number("attempt", e.Attempt)
 	text("call", e.Op)
 	text("action", string(e.Action))

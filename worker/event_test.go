@@ -50,7 +50,7 @@ func (a panickingLogHandler) WithGroup(string) slog.Handler           { return a
 func TestLog(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		for _, id := range []string{"a", "b", "c", "d"} {
-			m := queue.Message{ID: id, Payload: []byte(`"secret-` + id + `"`)}
+			m := queue.Message{ID: id, Group: "acme", Payload: []byte(`"secret-` + id + `"`)}
 			must(s.store.Enqueue(t.Context(), "mail", m))
 		}
 		var log bytes.Buffer
@@ -75,9 +75,9 @@ func TestLog(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "log", log.String(), strings.Join([]string{
-			`level=INFO msg="worker: retried" queue=mail id=b attempt=1 action=retry failures=1 delay=2s error="no answer from the server"`,
-			`level=ERROR msg="worker: failed" queue=mail id=c attempt=1 action=fail failures=1 failed_name=c error="no such user"`,
-			`level=INFO msg="worker: discarded" queue=mail id=d attempt=1 action=discard error="discarded: too old"`,
+			`level=INFO msg="worker: retried" queue=mail id=b group=acme attempt=1 action=retry failures=1 delay=2s error="no answer from the server"`,
+			`level=ERROR msg="worker: failed" queue=mail id=c group=acme attempt=1 action=fail failures=1 failed_name=c error="no such user"`,
+			`level=INFO msg="worker: discarded" queue=mail id=d group=acme attempt=1 action=discard error="discarded: too old"`,
 			`level=INFO msg="worker: draining"`,
 		}, "\n")+"\n")
 	})

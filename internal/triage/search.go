@@ -153,10 +153,13 @@ func (f Filter) sources(ctx context.Context, s queue.Store) (names []string, con
 	case f.State != "" && f.State != Finished && !f.State.Live() && !slices.Contains(validate.FinishedStates, f.State):
 		return nil, false, fmt.Errorf("state %q is not ready, scheduled, blocked, processing, %s or one of %s: %w",
 			f.State, Finished, validate.FinishedStates, queue.ErrInvalid)
+	case f.Group != "" && !groupIDRE.MatchString(f.Group):
+		return nil, false, fmt.Errorf("group %q is not the ID of an error group; this filter cannot select by a message's own group: %w",
+			f.Group, queue.ErrInvalid)
 	case f.State == queue.Failed, f.State == "" && f.Group != "":
 		return []string{finishedSource}, true, nil
 	case f.Group != "":
-		return nil, false, fmt.Errorf("only failed messages have a group: %w", queue.ErrInvalid)
+		return nil, false, fmt.Errorf("only failed messages have an error group: %w", queue.ErrInvalid)
 	case f.OnlyFinished():
 		return []string{finishedSource}, true, nil
 	case !f.Since.IsZero() || !f.Until.IsZero():

@@ -71,6 +71,7 @@ var synonyms = map[string][]string{
 	"claim":     {"dequeue", "pop", "receive"},
 	"status":    {"queues", "info"},
 	"health":    {"healthz", "why"},
+	"show":      {"history", "attempts"},
 	"serve":     {"dashboard", "ui", "web"},
 	"failed":    {"purge", "dlq"},
 	"reprocess": {"requeue", "replay", "redrive"},

@@ -28,10 +28,10 @@ func SetCommand(sess *session.Session) *cobra.Command {
 
   concurrency=N          limit processing messages, across all workers
   rate=N/DURATION        limit claims to N in any such period
-  group_concurrency=N    like concurrency, for each group
+  group_concurrency=N    like concurrency, for each group; all get the same limit
   group_rate=N/DURATION  like rate, for each group
   max_pending=N          refuse enqueues beyond N pending messages
-  retention=DURATION     keep outcomes and results for this long
+  retention=DURATION     keep finished messages and their attempts for this long
   failed_namespace=NAME  keep new failures in a separate namespace
 
 The limits and the retention default to 0, which turns them off.

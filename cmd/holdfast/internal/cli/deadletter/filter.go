@@ -23,7 +23,7 @@ type filterFlags struct {
 
 func (f *filterFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.match, "match", "", "select by `TEXT` in the name, ID, key or error, ignoring case")
-	cmd.Flags().StringVar(&f.group, "group", "", "select the group with this `ID` from \"failed groups\"")
+	cmd.Flags().StringVar(&f.group, "group", "", "select the error group with this `ID` from \"failed groups\"")
 	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
 	cmd.Flags().StringVar(&f.namespace, "namespace", "", "look only in this failed `NAMESPACE`")
 	f.selected.Add(cmd)

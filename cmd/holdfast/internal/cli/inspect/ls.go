@@ -40,7 +40,7 @@ func LsCommand(sess *session.Session) *cobra.Command {
 	var selected SelectFlags
 	var overdue bool
 	cmd := &cobra.Command{
-		Use:   "ls QUEUE",
+		Use:   "ls [QUEUE]",
 		Short: "List live or finished messages",
 		Long: `List a queue's pending and processing messages, oldest first.
 
@@ -49,8 +49,8 @@ newest first; QUEUE is then optional. Failed ones are kept until they are purged
 and others for their retention: see "holdfast set --help".
 
 ATTEMPTS counts every claim, and notes those that were not failures: uncounted
-(released or reprocessed) and expired. RECEIPT is a short receipt that you can
-pass to commands such as ack and release.`,
+(released or reprocessed) and expired (the lease ended). RECEIPT is a short
+receipt that you can pass to commands such as ack and release.`,
 		Example: `  holdfast ls mail
   holdfast ls mail --state scheduled --limit 20
   holdfast ls --since 8h --kind invoice

@@ -26,7 +26,7 @@ func ShowCommand(sess *session.Session) *cobra.Command {
 	var generation string
 	cmd := &cobra.Command{
 		Use:   "show QUEUE ID",
-		Short: "Show a message and its payload",
+		Short: "Show a message, its attempts and its payload",
 		Long: `Show a message with its attempts, and what a pending one is waiting for. You can
 shorten the ID of a live or failed one to any unique prefix or suffix. Other
 messages are kept only for their retention; "holdfast outcome" has their results.

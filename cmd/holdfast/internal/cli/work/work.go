@@ -61,6 +61,9 @@ HOLDFAST_ID. Its exit status decides what happens to the message:
   75     tried again later, without counting a failure; for being offline
   other  retried with backoff, and failed after --max-failures
 
+After HTTP 429, use: echo "pause-group 60" >&2; exit 75
+A long job can resume after a crash; see "holdfast step --help".
+
 The worker renews leases and logs to stderr. Press Ctrl-C once to let running
 commands finish, or twice to kill them. See "holdfast help workers" for the
 environment, results and signals.`,
