@@ -17,7 +17,7 @@ import (
 // caller has bound d. save makes a checkpoint durable.
 func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolicy, save func([]byte) error, done func(verdict)) {
 	failures := d.Failures
-	steps := &journal{receipt: d.Receipt, checkpoint: d.Checkpoint, save: save, edits: attach.Of(&d).Edits}
+	steps := &journal{receipt: d.Receipt, checkpoint: d.Checkpoint, save: save, attached: attach.Of(&d)}
 	ctx = context.WithValue(ctx, journalKey{}, steps)
 	go func() {
 		var v verdict

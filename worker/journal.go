@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/steplog"
 	"example.com/holdfast/internal/validate"
@@ -17,9 +18,9 @@ import (
 
 // A journal holds the steps of one attempt. The handler's context carries it.
 type journal struct {
-	receipt queue.Receipt
-	save    func(checkpoint []byte) error // makes it durable
-	edits   func() int                    // grows with each OnAck and SetResult
+	receipt  queue.Receipt
+	save     func(checkpoint []byte) error              // makes it durable
+	attached *attach.State[queue.Change, queue.Outcome] // by OnAck and SetResult
 
 	// saving is held during save, so that an older checkpoint never replaces a
 	// newer one. It is taken before mu.

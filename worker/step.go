@@ -80,13 +80,13 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 			j.free(name)
 		}
 	}()
-	edits := j.edits()
+	edits := j.attached.Edits()
 	value, err := f(ctx)
 	if err != nil {
 		return zero, fmt.Errorf("step %q: %w", name, err)
 	}
 	succeeded = true
-	if j.edits() != edits {
+	if j.attached.Edits() != edits {
 		// The step stays unsaved, or reprocessing would skip it and lose them.
 		return zero, j.fail(name, errAttachedInStep)
 	}

@@ -98,7 +98,9 @@ func (s *Store) ReplacePayload(ctx context.Context, r queue.Receipt, payload []b
 // in place of the previous one. Every later attempt of this generation gets it
 // as Delivery.Checkpoint, also after Reprocess. The receipt, the lease, the
 // attempt number and the failure count stay as they are. worker.Step is built
-// on it.
+// on it. A message has either steps or a checkpoint of your own: replacing one
+// with the other is refused with ErrInvalidPayload. A message with a checkpoint
+// has started, so its NotAfter no longer applies.
 //
 // If the bytes differ from the stored ones, earlier expiries stop counting
 // towards MaxExpiries; see [queue.ReapOptions]. Saving the same bytes changes

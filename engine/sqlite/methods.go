@@ -98,7 +98,9 @@ func (s *Store) ReplacePayload(ctx context.Context, r queue.Receipt, payload []b
 // in place of the previous one. Every later attempt of this generation gets it
 // as Delivery.Checkpoint, also after Reprocess. The receipt, the lease, the
 // attempt number and the failure count stay as they are. worker.Step is built
-// on it.
+// on it. A message has either steps or a checkpoint of your own: replacing one
+// with the other is refused with ErrInvalidPayload. A message with a checkpoint
+// has started, so its NotAfter no longer applies.
 //
 // If the bytes differ from the stored ones, earlier expiries stop counting
 // towards MaxExpiries; see [queue.ReapOptions]. Saving the same bytes changes
@@ -167,6 +169,7 @@ func (s *Store) Outcome(ctx context.Context, ref queue.Ref) (queue.Outcome, erro
 // WaitOutcome blocks while the generation is live. Unless the store is
 // read-only or full, it raises that message's retention to one minute.
 // Enqueue with a retention, or the message may end unknown before this call.
+// While it waits it also ends late messages, so an expiry needs no worker.
 func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
 	return s.operations.WaitOutcome(ctx, ref)
 }
