@@ -13,8 +13,8 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 	result := func(id, generation string, kept bool) (queue.Enqueued, error) {
 		return queue.Enqueued{Queue: name, ID: id, Generation: generation, Revision: tx.Revision(), Kept: kept}, nil
 	}
-	if flow.Parent.ID == "" { // a flow must be complete before any part of it ends
-		q.expireFirst()
+	if flow.Parent.ID == "" { // see expireBeforeFlow
+		q.expireBefore(in)
 	}
 	q.cancelDoomed(in)
 	pending := q.Counts.pending()

@@ -120,6 +120,43 @@ func (q *queueTx) expireFirst() {
 	}
 }
 
+// expireBefore is expireFirst for an enqueue. However many messages are late, it
+// ends those with the ID or unique key of in, which must not be kept in its place.
+func (q *queueTx) expireBefore(in queue.Message) {
+	q.expireFirst()
+	if q.Counts.Expiring == 0 {
+		return
+	}
+	owner, _ := q.uniqueOwner(in.Unique)
+	for _, id := range []string{owner.ID, in.ID} {
+		for m := q.firstLate(id); m != nil; m = q.firstLate(id) {
+			q.endLate(id, q.slot(id), m)
+		}
+	}
+}
+
+// firstLate returns a pending generation of an ID that is late, or nil.
+func (q *queueTx) firstLate(id string) *Message {
+	if id == "" {
+		return nil
+	}
+	for m := range q.slot(id).messages {
+		if m.expiring() && q.tx.late(m) {
+			return m
+		}
+	}
+	return nil
+}
+
+// expireBeforeFlow calls expireBefore for every message of f. That cannot wait
+// until each is added, because no part of a flow may end before it is complete.
+func (tx *Tx) expireBeforeFlow(f queue.Flow) {
+	tx.writable(f.Queue).expireBefore(f.Message)
+	for _, child := range f.Children {
+		tx.expireBeforeFlow(child)
+	}
+}
+
 // nextExpiry returns the earliest NotAfter of a pending message, or 0.
 func (tx *Tx) nextExpiry() int64 {
 	for _, e := range tx.entries(notAfterIndex+" ", end(notAfterIndex+" "), 1) {

@@ -180,6 +180,7 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 	case queue.EnqueueChange:
 		out.Enqueued, err = tx.enqueue(c.Queue, c.Message, Meta{})
 	case queue.Flow:
+		tx.expireBeforeFlow(c)
 		out.Flow, err = tx.enqueueFlow(c, queue.Ref{}, 0, nil)
 	case queue.CancelChange:
 		out.Cancelling, err = tx.cancel(c.Ref)

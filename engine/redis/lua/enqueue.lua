@@ -11,7 +11,7 @@ function tx.enqueue(name, message, flow)
     x = tx.newMeta(message, flow or {})
   end
   if q.Extended then
-    if not (flow and flow.Parent) then q:expireFirst() end
+    if not (flow and flow.Parent) then q:expireBefore(message) end
     q:cancelDoomed(message)
     owner = q:uniqueOwner(message.Unique)
   end

@@ -60,6 +60,26 @@ function Queue:expireFirst()
   end
 end
 
+function Queue:firstLate(id)
+  for _, m in ipairs(messages(self:slot(id))) do
+    if tx.expiring(m) and tx.late(m) then return m end
+  end
+end
+
+function Queue:expireBefore(message)
+  self:expireFirst()
+  if self.Counts.expiring == 0 then return end
+  local owner = self:uniqueOwner(message.Unique)
+  for _, id in ipairs(owner and {owner.ID, message.ID} or {message.ID}) do
+    while self:firstLate(id) do self:endLate(id, self:slot(id), self:firstLate(id)) end
+  end
+end
+
+function tx.expireBeforeFlow(f)
+  tx.writable(f.Queue):expireBefore(f.Message)
+  for _, child in ipairs(f.Children) do tx.expireBeforeFlow(child) end
+end
+
 function tx.nextExpiry()
   local e = index('notafter '):first('', LAST)
   return e and select(3, tx.resolveDelay(e)).Meta.NotAfter

@@ -1,6 +1,5 @@
 -- Each of these runs a queue.Change and returns its queue.Applied, if it has one.
 function calls.EnqueueChange(c) return {Enqueued = tx.enqueue(c.Queue, c.Message)} end
-function calls.Flow(c) return {Flow = tx.enqueueFlow(c, nil, nil, {})} end
 function calls.CancelChange(c) return {Cancelling = tx.cancel(c.Ref)} end
 function calls.ForgetChange(c) tx.forget(c.Ref) end
 function calls.RunNowChange(c) tx.runNow(c.Ref) end
@@ -18,6 +17,11 @@ function calls.ReprocessChange(c) tx.reprocess(c.FailedName, c.Options) end
 function calls.PurgeChange(c) tx.purge(c.Options.Namespace, c.FailedName, c.Options.Only) end
 function calls.PauseChange(c) tx.pause(c.Queue, c.Options) end
 function calls.CursorChange(c) tx.writable(c.Queue).Cursor = c.Cursor end
+
+function calls.Flow(c)
+  tx.expireBeforeFlow(c)
+  return {Flow = tx.enqueueFlow(c, nil, nil, {})}
+end
 
 function calls.apply(change)
   local name = change[1]

@@ -17,10 +17,12 @@ var expiryCases = []testCase{
 	{"in a paused or limited group", expiryGroups},
 	{"it frees its keys", expiryKeys},
 	{"a lost child", expiryFlow},
+	{"a late message refuses no child", expiryBeforeFlow},
 	{"ticks", expiryTicks},
 	{"a waiter needs no worker", expiryWaiter},
 	{"reprocessed and resumed messages run", expiryRemoved},
 	{"very many at once", expiryMany},
+	{"a late message absorbs no enqueue", expiryBehindMany},
 	{"a wrong clock destroys nothing", expiryWrongClock},
 	{"invalid times", expiryInvalid},
 }
@@ -131,6 +133,14 @@ func expiryFlow(s *fixture) {
 	s.wantStates(parent, "expired ready")
 }
 
+func expiryBeforeFlow(s *fixture) {
+	s.configure(mail, queue.Settings{MaxPending: 2})
+	old := s.enqueueBatch(mail, message("a", ttl(minute)), message("b", ttl(minute)))
+	s.Advance(minute)
+	s.flow(node(desk, "parent", node(mail, "a"), node(mail, "c")))
+	s.wantStates(old, "expired expired")
+}
+
 func expiryTicks(s *fixture) {
 	p := every(minute)
 	p.Message.TTL = minute
@@ -176,6 +186,26 @@ func expiryMany(s *fixture) {
 	}
 	s.take(mail, "a")
 	s.wantExpired(mail, n)
+}
+
+// One operation ends only the earliest of many late messages.
+func expiryBehindMany(s *fixture) {
+	var earlier []queue.Message
+	for i := range 1100 {
+		earlier = append(earlier, message(fmt.Sprint(i), ttl(time.Second)))
+	}
+	s.enqueueBatch(desk, earlier...)
+	old := s.enqueueBatch(mail,
+		message("a", ttl(minute)), message("b", ttl(minute), unique("u", time.Hour)),
+		message("c", ttl(minute)), message("d", ttl(minute)))
+	s.Advance(minute)
+	equal(s, "kept for its ID", s.put(mail, "a", ifExists(queue.Keep)).Kept, false)
+	equal(s, "kept for its unique key", s.put(mail, "e", unique("u", time.Hour), ifExists(queue.Keep)).Kept, false)
+	s.put(mail, "c")
+	s.put(mail, "d", ifExists(queue.Replace))
+	s.wantStates(old, "expired expired expired expired")
+	s.takes(mail, 9, "a e c d")
+	s.reap(queue.ReapOptions{})
 }
 
 func expiryWrongClock(s *fixture) {

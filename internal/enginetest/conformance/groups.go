@@ -27,6 +27,8 @@ var groupCases = []testCase{
 	{"health", groupHealth},
 	{"wrong clocks", groupWrongClock},
 	{"reaping removes a drained one", groupDrained},
+	{"unusual names", groupUnusualNames},
+	{"the shortest and longest times", groupExtremeTimes},
 	{"clear and delete", groupClear},
 	{"invalid values", groupInvalid},
 }
@@ -239,6 +241,47 @@ func groupExpiry(s *fixture) {
 	s.parkDue(mail).returns(func() { s.Advance(minute) })
 	s.takesInTurn(9, "b1")
 	s.wantGroups(queue.GroupStatus{Name: "a", Paused: true}, queue.GroupStatus{Name: "b", Processing: 1})
+}
+
+// The names contain separators and prefixes of each other, and look like numbers.
+func groupUnusualNames(s *fixture) {
+	names := []string{" ", "  ", " a", "%", "0", "00", "1e1", "a", "a ", "a a1", "a!", "z", strings.Repeat("é", 64), "\u2028", "\U0010ffff"}
+	s.configure(mail, queue.Settings{GroupRate: 1, GroupPer: minute})
+	var ids []string
+	for i, name := range names {
+		ids = append(ids, fmt.Sprint(i))
+		s.pauseGroup(name, time.Second)
+		s.put(mail, ids[i], group(name))
+	}
+	var after string
+	for _, name := range names {
+		page, err := s.Store.ListGroups(s.ctx, mail, queue.ListGroupsOptions{After: after, Limit: 1})
+		s.must(err)
+		equal(s, "listed group", page.Groups[0].Name, name)
+		after = page.Next
+	}
+	s.Advance(time.Second)
+	for i, d := range s.takesInTurn(99, strings.Join(ids, " ")) {
+		equal(s, "delivered group", d.Group, names[i])
+		s.ack(d.Receipt)
+	}
+	equal(s, "groups in their rate window", len(s.groups(mail)), len(names))
+	s.Advance(minute)
+	s.reap(queue.ReapOptions{})
+	s.wantGroups()
+}
+
+func groupExtremeTimes(s *fixture) {
+	s.configure(mail, queue.Settings{GroupRate: 1, GroupPer: rules.MaxLease})
+	s.putGrouped("a1 a2 b1")
+	s.putGrouped("c1", ttl(time.Nanosecond))
+	s.must(s.Store.Pause(s.ctx, mail, queue.PauseOptions{For: time.Nanosecond}))
+	s.pauseGroup("a", time.Nanosecond)
+	s.pauseGroup("b", rules.MaxLease)
+	s.Advance(time.Millisecond)
+	s.takes(mail, 9, "a1")
+	s.wantExpired(mail, 1)
+	s.wantNextDue(s.Now().Add(rules.MaxLease-time.Millisecond), false, mail)
 }
 
 // manyGroups is more than one step of a change of settings, a reap or a deletion

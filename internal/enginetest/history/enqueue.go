@@ -38,6 +38,7 @@ func (m *Model) enqueue(st Step, got *Result) Result {
 // enqueueFlow adds a whole tree, or nothing.
 func (m *Model) enqueueFlow(st Step, got *Result) Result {
 	before := m.Clone()
+	m.endLateBeforeFlow(st)
 	var want Result
 	if x, err := m.addTree(st, &message{}, 0, &want, got); err != nil {
 		want = m.refusedBy(x, err, got)

@@ -59,6 +59,14 @@ func (m *Model) endLateBefore(name string) {
 	}
 }
 
+// endLateBeforeFlow is endLateBefore for every queue of a flow.
+func (m *Model) endLateBeforeFlow(st Step) {
+	m.endLateBefore(st.Queue)
+	for _, child := range st.Children {
+		m.endLateBeforeFlow(child)
+	}
+}
+
 // endIfLate reports whether x, which was just returned, has ended instead.
 func (m *Model) endIfLate(x *message) bool {
 	if !m.late(x) {
