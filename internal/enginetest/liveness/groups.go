@@ -51,7 +51,7 @@ func (s *sim) explainGroupPause(j *job, b queue.Blocker) (time.Duration, string)
 func (s *sim) explainGroupConcurrency(j *job) (time.Duration, string) {
 	processing := 0
 	for _, other := range s.jobs {
-		if other.queue != j.queue || other.message.Group != j.message.Group {
+		if other.ref.Queue != j.queue || other.message.Group != j.message.Group {
 			continue
 		}
 		if e, live := s.show(other); live && e.State == queue.Processing {
