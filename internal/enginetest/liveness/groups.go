@@ -49,12 +49,11 @@ func (s *sim) explainGroupPause(j *job, b queue.Blocker) (time.Duration, string)
 // explainGroupConcurrency accepts that enough other jobs of the group are
 // processing. Each of those needs a reason of its own.
 func (s *sim) explainGroupConcurrency(j *job) (time.Duration, string) {
+	page, err := s.observer.handle.Store.List(context.Background(), j.queue, queue.ListOptions{State: queue.Processing, Limit: 1000})
+	s.must(err)
 	processing := 0
-	for _, other := range s.jobs {
-		if other.ref.Queue != j.queue || other.message.Group != j.message.Group {
-			continue
-		}
-		if e, live := s.show(other); live && e.State == queue.Processing {
+	for _, e := range page.Entries {
+		if e.Group == j.message.Group {
 			processing++
 		}
 	}
