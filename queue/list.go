@@ -91,11 +91,12 @@ type ListOptions struct {
 	After string // Next of the previous page. Empty: the first page
 	Limit int    // entries per page, at most 10,000. Zero: 100
 
-	// State, Key and Kind select messages. Empty: all. A page examines at most
-	// 10,000 messages that do not match. It may therefore be short or empty
+	// State, Key, Group and Kind select messages. Empty: all. A page examines at
+	// most 10,000 messages that do not match. It may therefore be short or empty
 	// although more follow, so continue until Page.Next is empty.
 	State State
 	Key   string
+	Group string
 	Kind  string
 
 	// Since and Until select the messages with Since ≤ EndedAt < Until. Only

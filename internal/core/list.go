@@ -154,6 +154,8 @@ func matches(o queue.ListOptions, e queue.Entry) bool {
 		return false
 	case o.Key != "" && e.Key != o.Key:
 		return false
+	case o.Group != "" && e.Group != o.Group:
+		return false
 	}
 	return o.Kind == "" || e.Kind == o.Kind
 }

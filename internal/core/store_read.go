@@ -41,7 +41,7 @@ func checkLimit(limit int) error {
 const defaultPage = 100
 
 func checkFilter(o queue.ListOptions) error {
-	return cmp.Or(rules.CheckText("key", o.Key), validate.Kind(o.Kind))
+	return cmp.Or(rules.CheckText("key", o.Key), validate.Group(o.Group), validate.Kind(o.Kind))
 }
 
 func checkNoTimeRange(o queue.ListOptions) error {

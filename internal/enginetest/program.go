@@ -207,6 +207,7 @@ func (p *program) administer() {
 
 func (p *program) read() {
 	page := queue.ListOptions{Limit: 1 + p.IntN(4), Key: pick(p, "", p.key()), Kind: pick(p, "", "", p.template().Kind)}
+	page.Group = pick(p, "", "", p.group())
 	if p.large {
 		page.Limit *= 70
 	}

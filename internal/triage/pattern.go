@@ -116,9 +116,6 @@ func groupID(pattern string) string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
-// groupIDRE matches the results of groupID.
-var groupIDRE = regexp.MustCompile(`^[0-9a-f]{12}$`)
-
 // shape makes all placeholders equal, because a random ID may happen to look like
 // a number or a duration.
 func shape(pattern string) string { return placeholderRE.ReplaceAllString(pattern, "<>") }

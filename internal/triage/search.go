@@ -22,13 +22,14 @@ type Filter struct {
 	Queue string
 	State queue.State // or [Finished]. Empty: live or failed
 	Key   string
+	Group string
 	Kind  string
 	Text  string // part of the ID, failed name, key or last error, in any case; see minRandomMatch
 
 	Since, Until time.Time // as in queue.ListOptions; they select finished messages only
 
-	Group     string  // the ID of a [Group]; selects failed messages only
-	Namespace *string // of failed messages
+	ErrorGroup string  // the ID of a [Group]; selects failed messages only
+	Namespace  *string // of failed messages
 }
 
 // Finished is the Filter.State for all the states in which a message can end.
@@ -71,7 +72,7 @@ func (f Filter) matcher() func(queue.Entry) bool {
 		if !contains(e.ID) && !contains(name) && !contains(e.Key) && !inError(e) {
 			return false
 		}
-		return f.Group == "" || f.Group == groupID(Pattern(e))
+		return f.ErrorGroup == "" || f.ErrorGroup == groupID(Pattern(e))
 	}
 }
 
@@ -108,7 +109,7 @@ func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, b
 	size := batchSize
 	for len(sources) > 0 && len(out.Entries) < limit && budget > 0 {
 		wanted := limit - len(out.Entries)
-		if f.Text == "" && f.Group == "" && f.Namespace == nil {
+		if f.Text == "" && f.ErrorGroup == "" && f.Namespace == nil {
 			size = min(wanted, batchSize)
 		}
 		p, err := f.list(ctx, s, sources[0], position, size)
@@ -153,12 +154,9 @@ func (f Filter) sources(ctx context.Context, s queue.Store) (names []string, con
 	case f.State != "" && f.State != Finished && !f.State.Live() && !slices.Contains(validate.FinishedStates, f.State):
 		return nil, false, fmt.Errorf("state %q is not ready, scheduled, blocked, processing, %s or one of %s: %w",
 			f.State, Finished, validate.FinishedStates, queue.ErrInvalid)
-	case f.Group != "" && !groupIDRE.MatchString(f.Group):
-		return nil, false, fmt.Errorf("group %q is not the ID of an error group; this filter cannot select by a message's own group: %w",
-			f.Group, queue.ErrInvalid)
-	case f.State == queue.Failed, f.State == "" && f.Group != "":
+	case f.State == queue.Failed, f.State == "" && f.ErrorGroup != "":
 		return []string{finishedSource}, true, nil
-	case f.Group != "":
+	case f.ErrorGroup != "":
 		return nil, false, fmt.Errorf("only failed messages have an error group: %w", queue.ErrInvalid)
 	case f.OnlyFinished():
 		return []string{finishedSource}, true, nil
@@ -184,14 +182,14 @@ func (f Filter) sources(ctx context.Context, s queue.Store) (names []string, con
 }
 
 func (f Filter) list(ctx context.Context, s queue.Store, source, after string, limit int) (queue.Page, error) {
-	o := queue.ListOptions{After: after, Limit: limit, State: f.State, Key: f.Key, Kind: f.Kind, Since: f.Since, Until: f.Until}
+	o := queue.ListOptions{After: after, Limit: limit, State: f.State, Key: f.Key, Group: f.Group, Kind: f.Kind, Since: f.Since, Until: f.Until}
 	if source != finishedSource {
 		return s.List(ctx, source, o)
 	}
 	switch {
 	case f.State == Finished:
 		o.State = ""
-	case f.Group != "" || !f.OnlyFinished():
+	case f.ErrorGroup != "" || !f.OnlyFinished():
 		o.State = queue.Failed
 	}
 	return s.ListFinished(ctx, f.Queue, o)

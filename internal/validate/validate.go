@@ -45,7 +45,7 @@ func Message(m queue.Message) error {
 	if err := Kind(m.Kind); err != nil {
 		return err
 	}
-	if err := checkGroup(m.Group); err != nil {
+	if err := Group(m.Group); err != nil {
 		return err
 	}
 	if m.UniqueFor == queue.UniqueWhileLive {
@@ -103,7 +103,8 @@ func TimeRange(since, until time.Time) error {
 	return nil
 }
 
-func checkGroup(name string) error {
+// Group returns a *FieldError unless name is short text.
+func Group(name string) error {
 	if rules.CheckText("group", name) != nil {
 		return &queue.FieldError{Field: "Group", Reason: "must be " + validText, Err: queue.ErrInvalidName}
 	}
@@ -196,7 +197,7 @@ func ReleaseOptions(o queue.ReleaseOptions) (queue.ReleaseOptions, error) {
 
 // PauseOptions returns a *FieldError if an option is invalid.
 func PauseOptions(o queue.PauseOptions) error {
-	return cmp.Or(checkGroup(o.Group), checkRange("For", o.For, rules.MaxLease))
+	return cmp.Or(Group(o.Group), checkRange("For", o.For, rules.MaxLease))
 }
 
 // FailOptions truncates Cause. It returns ErrInvalidName if As is not a valid ID.

@@ -1589,7 +1589,9 @@ export interface components {
             result: components["schemas"]["ReturnResult"];
         };
         SelectIn: {
-            /** @description only failed messages in this group from /v1/failed-groups */
+            /** @description only failed messages in the error group with this ID from /v1/failed-groups */
+            error_group?: string;
+            /** @description only messages in exactly this group, such as a tenant */
             group?: string;
             /** @description only messages with exactly this key */
             key?: string;
@@ -2291,14 +2293,16 @@ export interface operations {
                 q?: string;
                 /** @description only messages with exactly this key */
                 key?: string;
+                /** @description only messages in exactly this group, such as a tenant */
+                group?: string;
                 /** @description only messages of exactly this kind */
                 kind?: string;
                 /** @description only finished messages that ended at or after this time */
                 since?: string;
                 /** @description only finished messages that ended before this time */
                 until?: string;
-                /** @description only failed messages in this group from /v1/failed-groups */
-                group?: string;
+                /** @description only failed messages in the error group with this ID from /v1/failed-groups */
+                error_group?: string;
                 /** @description 1 to 1,000; default: 100 */
                 limit?: number;
             };
@@ -2569,14 +2573,16 @@ export interface operations {
                 q?: string;
                 /** @description only messages with exactly this key */
                 key?: string;
+                /** @description only messages in exactly this group, such as a tenant */
+                group?: string;
                 /** @description only messages of exactly this kind */
                 kind?: string;
                 /** @description only finished messages that ended at or after this time */
                 since?: string;
                 /** @description only finished messages that ended before this time */
                 until?: string;
-                /** @description only failed messages in this group from /v1/failed-groups */
-                group?: string;
+                /** @description only failed messages in the error group with this ID from /v1/failed-groups */
+                error_group?: string;
                 /** @description finished selects all the states in which a message can end; default: live and failed messages, or finished ones with since or until */
                 state?: components["schemas"]["StateFilter"];
                 /** @description the previous page's next */

@@ -82,7 +82,8 @@ function calls.show(name, id)
 end
 
 local function matches(o, e)
-  return (o.State == '' or e.State == o.State) and (o.Key == '' or e.Key == o.Key) and (o.Kind == '' or e.Kind == o.Kind)
+  return (o.State == '' or e.State == o.State) and (o.Key == '' or e.Key == o.Key)
+    and (o.Group == '' or e.Group == o.Group) and (o.Kind == '' or e.Kind == o.Kind)
 end
 
 -- list examines at most MAX_CLAIM messages that do not match the filter.

@@ -12,7 +12,7 @@ import (
 var finishedCases = []testCase{
 	{"a message is retained whole", finishedIsWhole},
 	{"listed newest first", finishedOrder},
-	{"filtered by kind", finishedByKind},
+	{"filtered by kind or group", finishedFiltered},
 	{"a flow keeps its shape", finishedFlow},
 	{"a cancelled flow keeps its shape", finishedCancelledFlow},
 	{"forgotten early", finishedForget},
@@ -103,18 +103,25 @@ func finishedOrder(s *fixture) {
 	equal(s, "after a reprocess and a purge", s.finished(mail, queue.ListOptions{}), "a c b")
 }
 
-func finishedByKind(s *fixture) {
+func finishedFiltered(s *fixture) {
 	for i, id := range strings.Fields("a b c d") {
-		s.put(mail, id, ofKind(fmt.Sprint("kind", i%2)))
+		s.put(mail, id, ofKind(fmt.Sprint("kind", i%2)), group(fmt.Sprint("group", i%2)))
 	}
-	s.fail(s.take(mail, "a").Receipt, "no")
-	s.fail(s.take(mail, "b").Receipt, "no")
-	o := queue.ListOptions{Kind: "kind1"}
-	live, err := s.Store.List(s.ctx, mail, o)
-	s.must(err)
-	failed, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{}, o)
-	s.must(err)
-	equal(s, "live, failed and finished", idsOf(live.Entries)+idsOf(failed.Entries)+s.finished(mail, o), "dbb")
+	s.put(mail, "plain")
+	s.fail(s.load(mail, "a").Receipt, "no")
+	s.fail(s.load(mail, "b").Receipt, "no")
+	for o, want := range map[queue.ListOptions]string{
+		{Kind: "kind1"}:                  "dbb",
+		{Group: "group0"}:                "caa",
+		{Group: "group0", Kind: "kind1"}: "",
+	} {
+		live, err := s.Store.List(s.ctx, mail, o)
+		s.must(err)
+		failed, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{}, o)
+		s.must(err)
+		got := idsOf(live.Entries) + idsOf(failed.Entries) + s.finished(mail, o)
+		equal(s, fmt.Sprintf("live, failed and finished with %+v", o), got, want)
+	}
 }
 
 // retainedFlow enqueues a parent that is retained and two children that are not.
@@ -173,6 +180,7 @@ func finishedForget(s *fixture) {
 func finishedInvalid(s *fixture) {
 	for field, o := range map[string]queue.ListOptions{
 		"State": {State: queue.Ready},
+		"Group": {Group: "\n"},
 		"Kind":  {Kind: "\n"},
 		"Since": {Since: time.UnixMilli(-1)},
 		"Until": {Since: s.Now(), Until: s.Now().Add(-1)},

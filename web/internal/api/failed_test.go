@@ -62,7 +62,7 @@ func TestBulkSparesLaterFailures(t *testing.T) {
 		if len(groups.Groups) != 1 || groups.Groups[0].Queues["q"] != 1100 || groups.Total != 1101 || groups.TotalGroups != 2 {
 			t.Fatalf("groups: %+v", groups)
 		}
-		selection := s.selected(`{"group":"`+groups.Groups[0].ID+`"}`, 1100)
+		selection := s.selected(`{"error_group":"`+groups.Groups[0].ID+`"}`, 1100)
 		query[nothing](s, "/v1/reprocess", `{"failed_name":"m7","attempts":1}`)
 		s.failWith("m7", "HTTP 429 for user 7")
 		s.failWith("new", "HTTP 429 for user 8")

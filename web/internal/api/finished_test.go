@@ -14,7 +14,7 @@ func TestFinishedMessages(t *testing.T) {
 		return query[deliveryLine](s, "/v1/load", `{"queue":"h","id":"`+id+`","label":"w1","lease_ms":60000}`).Receipt
 	}
 	for _, id := range []string{"a", "b", "c"} {
-		query[nothing](s, "/v1/enqueue", `{"queue":"h","id":"`+id+`","kind":"k`+id+`","payload":1,"retention_ms":3600000}`)
+		query[nothing](s, "/v1/enqueue", `{"queue":"h","id":"`+id+`","kind":"k`+id+`","group":"g`+id+`","payload":1,"retention_ms":3600000}`)
 	}
 	query[nothing](s, "/v1/retry", `{"receipt":"`+load("a")+`","cause":"501","delay_ms":0}`)
 	query[nothing](s, "/v1/ack", `{"receipt":"`+load("a")+`"}`)
@@ -31,6 +31,8 @@ func TestFinishedMessages(t *testing.T) {
 		"state=finished":             "b a",
 		"state=completed&queue=h":    "a",
 		"state=finished&kind=ka":     "a",
+		"state=finished&group=gb":    "b",
+		"group=gc":                   "c",
 		"kind=kc":                    "c",
 		"since=2000-01-01T00:00:00Z": "b a",
 		"until=2000-01-01T00:00:00Z": "",

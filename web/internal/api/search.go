@@ -23,14 +23,19 @@ type filterIn struct {
 	anyQueueIn
 	Text  string    `json:"q" null:"false" doc:"text to find in the ID, failed name, key or last error, ignoring case"`
 	Key   string    `json:"key" null:"false" doc:"only messages with exactly this key"`
+	Group string    `json:"group" null:"false" doc:"only messages in exactly this group, such as a tenant"`
 	Kind  string    `json:"kind" null:"false" doc:"only messages of exactly this kind"`
 	Since time.Time `json:"since" null:"false" doc:"only finished messages that ended at or after this time"`
 	Until time.Time `json:"until" null:"false" doc:"only finished messages that ended before this time"`
-	Group string    `json:"group" null:"false" doc:"only failed messages in this group from /v1/failed-groups"`
+
+	ErrorGroup string `json:"error_group" null:"false" doc:"only failed messages in the error group with this ID from /v1/failed-groups"`
 }
 
 func (in filterIn) filter(state queue.State) triage.Filter {
-	return triage.Filter{Queue: in.Queue, State: state, Text: in.Text, Key: in.Key, Kind: in.Kind, Since: in.Since, Until: in.Until, Group: in.Group}
+	return triage.Filter{
+		Queue: in.Queue, State: state, Text: in.Text, Key: in.Key, Group: in.Group, Kind: in.Kind,
+		Since: in.Since, Until: in.Until, ErrorGroup: in.ErrorGroup,
+	}
 }
 
 type limitIn struct {

@@ -123,6 +123,18 @@ func testGroups(p *page) {
 		p.t.Error("the queue is paused, not only its group")
 	}
 
+	p.click("[data-row]", "tenant-12")
+	p.see(".chip", "tenant-12")
+	p.wait(`$$("[data-row]").length === 1`)
+
+	// A bulk action keeps to the group.
+	enqueue(p.store, "jobs", "job", 1, 0)
+	fail(p.store, "jobs", 1, "no")
+	p.visit("failures?group=globex")
+	p.click("main button", "Purge matching")
+	p.see("dialog", "1 failed message", "globex")
+	p.press("Escape")
+
 	check(p.store.Configure(ctx, "deliveries", queue.Settings{MaxPending: 28}, queue.MaxPendingSetting))
 	p.visit("limits")
 	p.see("tr", "deliveries", "full", "1 at once", "28 of 28")

@@ -17,13 +17,13 @@ import (
 
 // filterFlags selects failed messages.
 type filterFlags struct {
-	queue, namespace, match, group string
-	selected                       inspect.SelectFlags
+	queue, namespace, match, errorGroup string
+	selected                            inspect.SelectFlags
 }
 
 func (f *filterFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.match, "match", "", "select by `TEXT` in the name, ID, key or error, ignoring case")
-	cmd.Flags().StringVar(&f.group, "group", "", "select the error group with this `ID` from \"failed groups\"")
+	cmd.Flags().StringVar(&f.errorGroup, "error-group", "", "select the error group with this `ID` from \"failed groups\"")
 	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
 	cmd.Flags().StringVar(&f.namespace, "namespace", "", "look only in this failed `NAMESPACE`")
 	f.selected.Add(cmd)
@@ -32,10 +32,10 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 // filter validates the flags and the optional queue operand.
 func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out triage.Filter, err error) {
 	// An unset shell variable must not widen the selection.
-	if err := flagval.NotEmpty(cmd.Flags(), "match", "group", "queue"); err != nil {
+	if err := flagval.NotEmpty(cmd.Flags(), "match", "error-group", "queue"); err != nil {
 		return out, err
 	}
-	out = triage.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, Group: f.group}
+	out = triage.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, ErrorGroup: f.errorGroup}
 	if err := f.selected.Apply(cmd, &out); err != nil {
 		return out, err
 	}

@@ -27,7 +27,8 @@ func failedGroupsCommand(sess *session.Session) *cobra.Command {
 IDs, numbers, durations, addresses or later lines share a group. Status codes
 such as HTTP 429 and HTTP 500 stay apart.
 
-Pass a group's ID to the --group flag of reprocess, failed ls or failed purge.`,
+Pass an error group's ID to the --error-group flag of reprocess, failed ls or
+failed purge. To count only the failures of one tenant, use --group.`,
 		Example: `  holdfast failed groups
   holdfast failed groups mail --match smtp`,
 		Args: cobra.MaximumNArgs(1),
@@ -70,7 +71,7 @@ func printGroups(sess *session.Session, groups []*triage.Group, confirmed bool) 
 			continue
 		}
 		if i == 0 {
-			fmt.Fprintln(t, "GROUP\tCOUNT\tQUEUES\tLAST\tERROR")
+			fmt.Fprintln(t, "ERROR GROUP\tCOUNT\tQUEUES\tLAST\tERROR")
 		}
 		queues := display.TruncateRunes(strings.Join(slices.Sorted(maps.Keys(g.Queues)), ","), 30)
 		fmt.Fprintf(t, "%s\t%d\t%s\t%s\t%s\n", g.ID, g.Count, queues, display.Time(g.Last), cmp.Or(display.Printable(g.Pattern), "-"))

@@ -17,16 +17,17 @@ import (
 	"example.com/holdfast/queue"
 )
 
-const selectionHelp = `Give IDs, or select messages with --match, --group or --all. Without a QUEUE,
-each ID is a NAME from "holdfast failed ls", in the default namespace unless you
-give --namespace. For a generated ID, the last 8 characters are enough; --match
-ignores such IDs if its text is shorter. Exits with 1 if nothing matches.`
+const selectionHelp = `Give IDs, a filter such as --match, --error-group or --group, or --all. Without
+a QUEUE, each ID is a NAME from "holdfast failed ls", in the default namespace
+unless you give --namespace. For a generated ID, the last 8 characters are
+enough; --match ignores such IDs if its text is shorter. Exits with 1 if nothing
+matches.`
 
 // ReprocessCommand returns the reprocess command.
 func ReprocessCommand(sess *session.Session) *cobra.Command {
 	b := &bulk{sess: sess, action: triage.Reprocess, verb: "reprocessed", format: "reprocessed %s: %s %s is pending\n"}
 	cmd := b.command(&cobra.Command{
-		Use:   "reprocess [QUEUE] {ID... | --match TEXT | --group ID | --all}",
+		Use:   "reprocess [QUEUE] {ID... | --match TEXT | --error-group ID | --all}",
 		Short: "Return failed messages to their queues",
 		Long: `Return failed messages to their original positions in their queues, and reset
 their failure counts. A message stays failed if another with its ID has been
@@ -53,10 +54,10 @@ func failedPurgeCommand(sess *session.Session) *cobra.Command {
 		return yes || !sess.IsTerminal(sess.In) || sess.Confirm("permanently delete "+display.Plural(int64(n), "failed message")+"?")
 	}
 	cmd := b.command(&cobra.Command{
-		Use:   "purge [QUEUE] {ID... | --match TEXT | --group ID | --all}",
+		Use:   "purge [QUEUE] {ID... | --match TEXT | --error-group ID | --all}",
 		Short: "Delete failed messages",
-		Long: `Delete failed messages permanently. On a terminal, --match, --group and --all
-ask for confirmation. Messages that fail after the question are kept.
+		Long: `Delete failed messages permanently. On a terminal, a filter or --all asks for
+confirmation. Messages that fail after the question are kept.
 
 ` + selectionHelp,
 		Example: `  holdfast failed purge mail welcome-ann
@@ -84,7 +85,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&b.all, "all", false, "select all failed messages")
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		filtered := b.match != "" || b.group != "" || b.selected != inspect.SelectFlags{}
+		filtered := b.match != "" || b.errorGroup != "" || b.selected != inspect.SelectFlags{}
 		named := !filtered && !b.all
 		queues := args
 		if named {
@@ -95,7 +96,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 		case err != nil:
 			return err
 		case named && len(args) == 0, filtered && b.all:
-			return clierr.Usagef("give either IDs, a filter (--match, --group, --kind, --since, --until) or --all")
+			return clierr.Usagef("give either IDs, a filter (--match, --error-group, --group, --kind, --since, --until) or --all")
 		case b.withoutChildren && !named:
 			return clierr.Usagef("--without-children requires IDs; it cannot be combined with a filter or --all")
 		}

@@ -22,7 +22,7 @@ func GroupsCommand(sess *session.Session) *cobra.Command {
 		Long: `List a queue's groups by name, with their counts and what holds them back.
 A message joins a group with "holdfast enqueue --group". A group is listed while
 it has a pending or processing message, a pause, or claims that count towards
-its rate.`,
+its rate. To list its messages, use "holdfast ls QUEUE --group GROUP".`,
 		Example: `  holdfast groups hooks`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -93,6 +93,7 @@ receipt that you can pass to commands such as ack and release.`,
 					return err
 				}
 				return PrintListing(ctx, sess, f, row, func(o queue.ListOptions) (queue.Page, error) {
+					o.Group = filter.Group
 					o.Kind = filter.Kind
 					o.Since = filter.Since
 					o.Until = filter.Until

@@ -12,13 +12,14 @@ import (
 	"example.com/holdfast/internal/triage"
 )
 
-// SelectFlags selects messages by kind and by the time at which they ended.
+// SelectFlags selects messages by group, by kind and by the time at which they ended.
 type SelectFlags struct {
-	kind, since, until string
+	group, kind, since, until string
 }
 
 // Add defines the flags on cmd.
 func (f *SelectFlags) Add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.group, "group", "", "only messages in this `GROUP`, such as a tenant")
 	cmd.Flags().StringVar(&f.kind, "kind", "", "only messages of this `KIND`")
 	cmd.Flags().StringVar(&f.since, "since", "", "only those that ended since `TIME`: 8h (ago) or RFC 3339")
 	cmd.Flags().StringVar(&f.until, "until", "", "only those that ended before `TIME`")
@@ -27,10 +28,11 @@ func (f *SelectFlags) Add(cmd *cobra.Command) {
 // Apply validates the flags and sets their fields in filter.
 func (f SelectFlags) Apply(cmd *cobra.Command, filter *triage.Filter) (err error) {
 	// An unset shell variable must not widen the selection.
-	if err := flagval.NotEmpty(cmd.Flags(), "kind", "since", "until"); err != nil {
+	if err := flagval.NotEmpty(cmd.Flags(), "group", "kind", "since", "until"); err != nil {
 		return err
 	}
 	now := time.Now()
+	filter.Group = f.group
 	filter.Kind = f.kind
 	filter.Since, err = parsePastTime("since", f.since, now)
 	if err != nil {

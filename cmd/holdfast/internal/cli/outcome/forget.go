@@ -40,7 +40,7 @@ either IDs or a filter. For failed messages, use "holdfast failed purge".`,
 		case !filtered && len(args) > 1:
 			return forgetNamed(cmd, args)
 		case !filtered || len(args) > 1 || cmd.Flags().Changed("generation"):
-			return clierr.Usagef("give either IDs or a filter (--kind, --since, --until); --until 0s selects all")
+			return clierr.Usagef("give either IDs or a filter (--group, --kind, --since, --until); --until 0s selects all")
 		}
 		var f triage.Filter
 		if err := cmp.Or(rules.CheckQueue(args[0]), selected.Apply(cmd, &f)); err != nil {
@@ -49,7 +49,7 @@ either IDs or a filter. For failed messages, use "holdfast failed purge".`,
 		ctx := cmd.Context()
 		return sess.WithChange(ctx, func(s session.Store) error {
 			sess.WarnMisspelled(ctx, s, args[0])
-			n, err := forgetAll(ctx, s, args[0], queue.ListOptions{Kind: f.Kind, Since: f.Since, Until: f.Until})
+			n, err := forgetAll(ctx, s, args[0], queue.ListOptions{Group: f.Group, Kind: f.Kind, Since: f.Since, Until: f.Until})
 			if n > 0 {
 				sess.RecordChange("forgotten", "messages of "+args[0])
 			}

@@ -157,6 +157,12 @@ function Bulk({ operation, filter, description, onDone }) {
         `
       }
       ${
+        filter.group &&
+        html`
+          <p>${`Only messages in the group “${filter.group}”.`}</p>
+        `
+      }
+      ${
         filter.kind &&
         html`
           <p>${`Only messages of the kind “${filter.kind}”.`}</p>

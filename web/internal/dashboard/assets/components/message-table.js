@@ -97,18 +97,21 @@ const nameColumn = (title, field, visibility) => ({
         `,
 });
 
-const kindColumn = {
-  title: "Kind",
-  class: "text wide",
-  cell: ({ kind }) =>
-    kind
+/** A column whose names link to the messages that share them. */
+const filterColumn = (title, field, visibility) => ({
+  title,
+  class: `text ${visibility}`,
+  cell: (entry) =>
+    entry[field]
       ? html`
-          <a href=${linkWith({ kind })} title="Show only this kind"><${Name} text=${kind} /></a>
+          <a href=${linkWith({ [field]: entry[field] })} title="Show only this ${field}">
+            <${Name} text=${entry[field]} />
+          </a>
         `
       : html`
           <${None} />
         `,
-};
+});
 
 /** Lists messages. On the failed tab they can be added to selected, a Map of entries. */
 export function MessageTable({ entries, state, selected, onSelect, empty }) {
@@ -118,8 +121,8 @@ export function MessageTable({ entries, state, selected, onSelect, empty }) {
     state === "failed" && !readOnly.get() && selectColumn(entries, selected, onSelect),
     { title: "Message", cell: summary },
     nameColumn("Queue", "queue", "wide"),
-    any("kind") && kindColumn,
-    any("group") && nameColumn("Group", "group", "widest"),
+    any("kind") && filterColumn("Kind", "kind", "wide"),
+    any("group") && filterColumn("Group", "group", "widest"),
     any("key") && nameColumn("Key", "key", "widest"),
     state === "processing" && nameColumn("Worker", "label", "widest"),
     {

@@ -22,7 +22,7 @@ export function useMessages(query, revision) {
     setPartial(null);
     return page;
   }
-  const scans = query.q || query.kind;
+  const scans = query.q || query.group || query.kind;
   const page = useResource("messages", query, { load, version: scans ? revision : undefined });
   if (page.data || page.error || !partial?.scanned) return page;
   return {

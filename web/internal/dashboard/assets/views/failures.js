@@ -1,4 +1,5 @@
 import { BulkButtons } from "../actions/bulk.js";
+import { Chip } from "../components/chip.js";
 import { Empty, Loaded } from "../components/feedback.js";
 import { Filter, Heading, KindFilter } from "../components/page.js";
 import { actionsTitle, paginate, Table } from "../components/table.js";
@@ -7,9 +8,11 @@ import { html } from "../lib/html.js";
 import { patternOf, useGroups } from "../lib/queries.js";
 import { link } from "../lib/router.js";
 
+const isFiltered = ({ q, group, kind }) => q || group || kind;
+
 function Groups({ data: { groups, total, total_groups }, filter, params }) {
   const { rows, pager } = paginate(groups, params);
-  const filterOf = (group) => ({ ...filter, group: group.id });
+  const filterOf = (group) => ({ ...filter, error_group: group.id });
   const details = ({ queues, first_failed_at, last_failed_at }) =>
     `${queueNames(queues)} · first ${relative(first_failed_at)} · last ${relative(last_failed_at)}`;
   const columns = [
@@ -47,7 +50,7 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
   ];
   const empty = html`
     <${Empty}
-      title=${filter.q || filter.kind ? "No matching failures" : "No failed messages"}
+      title=${isFiltered(filter) ? "No matching failures" : "No failed messages"}
       hint="A message that fails stays here until you reprocess or purge it."
     />
   `;
@@ -71,15 +74,22 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
 }
 
 export function Failures({ params, status }) {
-  const filter = { queue: params.queue, q: params.q, kind: params.kind };
+  const { queue, q, group, kind } = params;
+  const filter = { queue, q, group, kind };
   const groups = useGroups(filter, status);
   const { total, total_groups } = groups.data ?? {};
   return html`
-    <${Heading} title="Failures" status=${status} queue=${params.queue} />
+    <${Heading} title="Failures" status=${status} queue=${queue} />
     <section class="card groups">
+      ${
+        group &&
+        html`
+          <${Chip} name="group" label="Group" text=${group} />
+        `
+      }
       <div class="toolbar">
-        <${Filter} label="Filter by ID, key or error" value=${params.q} />
-        <${KindFilter} value=${params.kind} />
+        <${Filter} label="Filter by ID, key or error" value=${q} />
+        <${KindFilter} value=${kind} />
         ${
           total > 0 &&
           html`
@@ -87,10 +97,7 @@ export function Failures({ params, status }) {
               ${`${plural(total, "message")} in ${plural(total_groups, "error group")}`}
             </a>
             <div class="actions">
-              <${BulkButtons}
-                filter=${filter}
-                suffix=${filter.q || filter.kind ? "matching" : "all"}
-              />
+              <${BulkButtons} filter=${filter} suffix=${isFiltered(filter) ? "matching" : "all"} />
             </div>
           `
         }

@@ -3,7 +3,7 @@ import { Empty, Loaded } from "../components/feedback.js";
 import { Card, Filter, Heading, matches } from "../components/page.js";
 import { noQueues } from "../components/queue-table.js";
 import { actionsTitle, CursorPager, pageSize, paginate, Table } from "../components/table.js";
-import { Badge, Name, PausedBadge, RowLink } from "../components/text.js";
+import { Badge, PausedBadge, RowLink } from "../components/text.js";
 import { get } from "../lib/api.js";
 import { groupLimits, number } from "../lib/format.js";
 import { html } from "../lib/html.js";
@@ -30,9 +30,12 @@ async function load(path, { prefix, after, ...params }, signal) {
   return { groups, next: more ? page.next : "" };
 }
 
-const GroupName = ({ group }) => html`
+const GroupName = ({ queue, group }) => html`
   <div class="labels">
-    <strong><${Name} text=${group.name} /></strong>
+    <${RowLink}
+      href=${link("messages", { queue: queue.name, group: group.name })}
+      text=${group.name}
+    />
     <${PausedBadge} ...${group} />
     ${
       group.limited &&
@@ -54,7 +57,7 @@ const columnsOf = (queue) => [
   {
     title: "Group",
     cell: (group) => html`
-      <${GroupName} group=${group} />
+      <${GroupName} queue=${queue} group=${group} />
     `,
   },
   { title: "Pending", class: "number", cell: ({ pending }) => count(pending) },

@@ -50,7 +50,9 @@ function factsOf(message) {
     Group:
       entry.group &&
       html`
-        <a href=${link("groups", { queue, q: entry.group })}>${entry.group}</a>
+        <a href=${link("messages", { queue, state: entry.state, group: entry.group })}>
+          ${entry.group}
+        </a>
       `,
     Key:
       entry.key &&

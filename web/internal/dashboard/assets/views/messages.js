@@ -1,8 +1,8 @@
 import { BulkButtons } from "../actions/bulk.js";
 import { failureOf } from "../actions/message.js";
 import { PauseButton } from "../actions/queue.js";
+import { Chip } from "../components/chip.js";
 import { Alert, Empty, Loaded } from "../components/feedback.js";
-import { IconButton } from "../components/icon.js";
 import { MessageTable, Outcomes } from "../components/message-table.js";
 import { Card, Filter, Heading, KindFilter } from "../components/page.js";
 import { RetentionNotice } from "../components/retention.js";
@@ -12,7 +12,7 @@ import { capitalize, number, plural, timeRange } from "../lib/format.js";
 import { html, useLayoutEffect, useState } from "../lib/html.js";
 import { patternOf, useGroups, useMessages } from "../lib/queries.js";
 import { useResource } from "../lib/resource.js";
-import { link, linkWith, navigate } from "../lib/router.js";
+import { link, linkWith } from "../lib/router.js";
 import { hasEnded, inScope, retainedStates, states, sum } from "../lib/status.js";
 
 function Tabs({ current = "", count }) {
@@ -21,7 +21,7 @@ function Tabs({ current = "", count }) {
     const n = count(state);
     return html`
       <a
-        href=${linkWith({ state, group: "", ...range })}
+        href=${linkWith({ state, error_group: "", ...range })}
         aria-current=${state === current && "page"}
       >
         ${capitalize(state || "current")}
@@ -51,28 +51,13 @@ function ExactMatches({ id, queue }) {
   `;
 }
 
-/** Shows a filter. Removing it clears params. */
-const Chip = ({ name, params = [name], label, text }) => html`
-  <div class="chip">
-    <p>
-      <small>${label}</small>
-      <code>${text}</code>
-    </p>
-    <${IconButton}
-      icon="close"
-      label="Remove the ${name} filter"
-      onClick=${() => navigate(linkWith(Object.fromEntries(params.map((param) => [param, ""]))))}
-    />
-  </div>
-`;
-
 export function Messages({ params, status }) {
-  const { queue, state, q, key, kind, since, until, group, after } = params;
-  const filter = { queue, q, key, kind, since, until, group };
-  const filtered = q || key || kind || since || until || group;
+  const { queue, state, q, key, group, kind, since, until, error_group, after } = params;
+  const filter = { queue, q, key, group, kind, since, until, error_group };
+  const filtered = q || key || group || kind || since || until || error_group;
   const retained = retainedStates.includes(state);
   const page = useMessages({ ...filter, state, after, limit: pageSize }, status.revision);
-  const errorGroup = useGroups(group ? filter : null, status).data?.groups[0];
+  const errorGroup = useGroups(error_group ? filter : null, status).data?.groups[0];
   const pattern = errorGroup && patternOf(errorGroup);
 
   const [selected, setSelected] = useState(new Map());
@@ -85,7 +70,8 @@ export function Messages({ params, status }) {
     if (filtered || retainedStates.includes(state)) return undefined;
     return state ? sum(queues, state) : sum(queues, "unacked") + sum(queues, "failed");
   }
-  const hasFailures = state === "failed" && (group ? errorGroup : page.data?.entries.length > 0);
+  const hasFailures =
+    state === "failed" && (error_group ? errorGroup : page.data?.entries.length > 0);
   const bulk = selected.size
     ? {
         suffix: number(selected.size),
@@ -115,7 +101,7 @@ export function Messages({ params, status }) {
       ${
         q &&
         html`
-          <a href=${link("failures", { queue, q, kind })}>Group failures by error</a>
+          <a href=${link("failures", { queue, q, group, kind })}>Group failures by error</a>
         `
       }
       ${
@@ -160,8 +146,15 @@ export function Messages({ params, status }) {
       ${
         group &&
         html`
+          <${Chip} name="group" label="Group" text=${group} />
+        `
+      }
+      ${
+        error_group &&
+        html`
           <${Chip}
-            name="group"
+            name="error group"
+            params=${["error_group"]}
             label=${
               errorGroup ? `${plural(errorGroup.count, "message")} failed with` : "Error group"
             }
