@@ -54,6 +54,7 @@ var operandSpecs = map[string]operandSpec{
 	"pause": {[]nameSource{queueNames}, true}, "resume": {[]nameSource{queueNames}, true}, "wait": {[]nameSource{queueNames}, true},
 	"status": {[]nameSource{queueNames}, true}, "health": {[]nameSource{queueNames}, true}, "reap": {[]nameSource{queueNames}, true},
 	"failed groups": {sources: []nameSource{queueNames}},
+	"groups":        {sources: []nameSource{queueNames}},
 	"failed show":   {sources: []nameSource{failedNames}}, "failed purge": {[]nameSource{failedNames}, true}, "reprocess": {[]nameSource{failedNames}, true},
 }
 
