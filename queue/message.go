@@ -182,6 +182,7 @@ type Delivery struct {
 	Children int // in its [Flow]
 
 	EnqueuedAt time.Time // to the millisecond
+	NotAfter   time.Time // from then on the attempt must not start; zero: none
 	LastError  string    // cause of the latest failure; empty: none
 
 	// Failures counts the earlier attempts that count towards MaxFailures.

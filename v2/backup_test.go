@@ -293,6 +293,57 @@ func restoredCopy(t *testing.T, s *holdfast.Store) (*holdfast.Store, filestore.B
 	return restored, b, r
 }
 
+func TestRestoreKeepsBackPressure(t *testing.T) {
+	t.Parallel()
+	clock := &manualClock{storetest.Epoch}
+	o := storetest.Options(seam.Options{Clock: clock})
+	s, _ := storetest.New(t, o)
+	ctx := t.Context()
+	mustEnqueue(t, s, "capped", storetest.Smalls(3)...)
+	mustClaim(t, s, "capped", queue.ClaimOptions{})
+	mustEnqueue(t, s, "timed", small("waits"), queue.Message{ID: "expires", Payload: []byte("1"), TTL: time.Minute})
+	for _, group := range []string{"timed", "indefinite"} {
+		mustEnqueue(t, s, "groups", queue.Message{ID: group, Payload: []byte("1"), Group: group})
+	}
+	mustDo(t, s.Configure(ctx, "capped", queue.Settings{MaxPending: 1}),
+		s.Pause(ctx, "timed", queue.PauseOptions{For: time.Hour}),
+		s.Pause(ctx, "groups", queue.PauseOptions{Group: "timed", For: time.Hour}),
+		s.Pause(ctx, "groups", queue.PauseOptions{Group: "indefinite"}))
+
+	var stream bytes.Buffer
+	dir := filepath.Join(t.TempDir(), "restored")
+	mustDo(t, second(filestore.Of(s).BackupTar(ctx, &stream, filestore.BackupOptions{})))
+	mustDo(t, second(filestore.RestoreTar(ctx, &stream, dir, o, filestore.VerifyOptions{})))
+	restored, err := holdfast.Open(ctx, dir, o)
+	mustDo(t, err)
+	defer restored.Close()
+	wantClaims := func(name string, want ...string) {
+		t.Helper()
+		claimed, err := restored.Claim(ctx, name, queue.ClaimOptions{Max: 9})
+		mustDo(t, err)
+		var got []string
+		for _, d := range claimed.Deliveries {
+			got = append(got, d.Receipt.ID)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("claimed %q from %s, want %q", got, name, want)
+		}
+	}
+
+	if _, err := restored.Enqueue(ctx, "capped", small("more")); !errors.Is(err, queue.ErrQueueFull) {
+		t.Errorf("enqueue above the cap: %v", err)
+	}
+	if n := len(mustClaim(t, restored, "capped", queue.ClaimOptions{Max: 9})); n != 3 {
+		t.Errorf("%d messages in the capped queue, want 3", n)
+	}
+	clock.Wall = clock.Wall.Add(time.Hour - time.Millisecond)
+	wantClaims("timed")
+	wantClaims("groups")
+	clock.Wall = clock.Wall.Add(time.Millisecond)
+	wantClaims("timed", "waits")
+	wantClaims("groups", "timed")
+}
+
 // Releasing the leases overflows the write buffer, so the restore must flush.
 func TestRestoreManyLeases(t *testing.T) {
 	t.Parallel()

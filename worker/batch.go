@@ -27,7 +27,9 @@ func (w *worker) batch(ready []*job, shares []share) *batch {
 		b.settlement = append(b.settlement, len(b.changes))
 		// Put the settlement first. If an uncertain commit succeeded, repeating
 		// it then reports a lost claim instead of a duplicate follow-up.
-		b.changes = append(b.changes, m.verdict.change(m.d.Receipt, m.delay))
+		if !m.onlyPauses() {
+			b.changes = append(b.changes, m.verdict.change(m.d.Receipt, m.delay))
+		}
 		b.changes = append(b.changes, m.verdict.followUps...)
 	}
 	b.claims = len(b.changes)

@@ -36,7 +36,8 @@ type job struct {
 	cancelled time.Time // time of cancellation, or of the coming timeout; zero: none
 	cause     error     // of the cancellation
 
-	leased time.Time // start of the last claim or renewal call; zero: renew now
+	claimed mark      // start of the claim call
+	leased  time.Time // start of the last claim or renewal call; zero: renew now
 
 	// Set when the handler has returned.
 	verdict   verdict
@@ -94,7 +95,7 @@ func (w *worker) finish(m *job, v verdict) {
 	if v.action == ActionUnhandled {
 		m.source.yieldUntil = w.now.Add(yieldPeriod)
 	}
-	if m.abandoned || m.lost != nil {
+	if m.abandoned || m.lost != nil && !v.hasPause() {
 		w.drop(m, v)
 		return
 	}
@@ -127,19 +128,21 @@ func (w *worker) drop(m *job, v verdict) {
 	}
 }
 
-// lose reports a lost claim. A running handler keeps its slot until it returns.
+// lose reports a lost claim. A running handler keeps its slot until it returns,
+// and a pause is still committed.
 func (w *worker) lose(m *job, err error) {
 	e := eventFor(EventLost, m)
 	e.Action = m.verdict.action
 	e.Elapsed = m.elapsed
 	e.Err = err
 	w.emit(e, "")
-	if !m.running {
-		w.forget(m)
-		return
-	}
 	m.lost = err
-	w.interrupt(m, err)
+	switch {
+	case m.running:
+		w.interrupt(m, err)
+	case !m.verdict.hasPause():
+		w.forget(m)
+	}
 }
 
 // interrupt cancels the context of a running handler.

@@ -128,12 +128,23 @@ func (j *journal) finish(name string, result []byte) error {
 	switch err := j.save(checkpoint); {
 	case errors.Is(err, queue.ErrInvalidPayload): // the handler has saved its own checkpoint
 		return j.fail(name, err)
+	case errors.Is(err, queue.ErrFull):
+		return j.stop(&noSpace{fmt.Errorf("step %q finished, but was not saved: %w", name, err)})
 	case err != nil:
 		return j.stop(fmt.Errorf("step %q finished, but was not saved: %w", name, err))
 	}
 	j.saved = count
 	return nil
 }
+
+// noSpace is the directive for a step that a full store could not save. That is
+// not the message's fault, so it is snoozed, as in worker.full.
+type noSpace struct{ err error }
+
+func (a *noSpace) Error() string { return a.err.Error() }
+func (a *noSpace) Unwrap() error { return a.err }
+
+func (a *noSpace) verdict(v verdict) verdict { return snooze{longestPause}.verdict(v) }
 
 func (j *journal) add(s steplog.Step) (position int, _ error) {
 	j.mu.Lock()

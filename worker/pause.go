@@ -15,7 +15,8 @@ import (
 //
 // Handlers that are running finish. No worker starts another until the pause is
 // over or Store.Resume ends it. The message keeps its place in the queue. A longer
-// pause stays in force. A d of 0 or less means one second.
+// pause stays in force. A d of 0 or less means one second. The pause also applies
+// if the message was cancelled or its claim was lost meanwhile.
 func PauseQueue(d time.Duration) error { return pause{length: pauseLength(d)} }
 
 // PauseGroup is like [PauseQueue], but pauses only the message's group. For a
@@ -41,28 +42,34 @@ func (a pause) verdict(v verdict) verdict {
 	v.action = ActionPause
 	v.least = a.length
 	v.most = a.length
-	v.pausesGroup = a.group
+	v.pause = a
 	return v
 }
 
-// withPause adds the change that ActionPause needs for the delivery d.
+func (v verdict) hasPause() bool { return v.pause != pause{} }
+
+// withPause adds the change that a pause needs for the delivery d.
 func (v verdict) withPause(d *queue.Delivery) verdict {
-	if v.action != ActionPause {
+	if !v.hasPause() {
 		return v
 	}
-	c := queue.PauseChange{Queue: d.Receipt.Queue, Options: queue.PauseOptions{For: v.least}}
-	if v.pausesGroup {
+	c := queue.PauseChange{Queue: d.Receipt.Queue, Options: queue.PauseOptions{For: v.pause.length}}
+	if v.pause.group {
 		c.Options.Group = d.Group
 	}
 	v.followUps = []queue.Change{c}
 	return v
 }
 
+// onlyPauses reports whether m has lost its claim, and keeps its slot only until
+// its handler's pause is committed.
+func (m *job) onlyPauses() bool { return m.lost != nil && !m.running }
+
 var errPaused = errors.New("another message has paused its queue or group")
 
 // pauses reports whether the verdict has a pause that applies to m.
 func (v verdict) pauses(m *job) bool {
-	if v.action != ActionPause {
+	if !v.hasPause() {
 		return false
 	}
 	c := v.followUps[0].(queue.PauseChange)

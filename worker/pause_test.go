@@ -83,6 +83,42 @@ func TestPauseGroupLeavesOtherGroupsRunning(t *testing.T) {
 	})
 }
 
+func TestPauseOutlivesTheClaim(t *testing.T) {
+	cancel := func(s *fixture, _ queue.Receipt) { s.cancel("a") }
+	lose := func(s *fixture, r queue.Receipt) { want(s.t, "ack", s.store.Ack(s.t.Context(), r), nil) }
+	for name, c := range map[string]struct {
+		end   func(*fixture, queue.Receipt)
+		call  time.Duration // the worker notices the end during a long one
+		event string
+	}{
+		"cancelled while running": {cancel, time.Second, "cancelled a"},
+		"cancelled at the end":    {cancel, 0, "cancelled a"},
+		"lost while running":      {lose, time.Second, "lost a"},
+		"lost at the end":         {lose, 0, "lost a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, func(s *fixture) {
+				for _, id := range []string{"a", "b"} {
+					must(queue.New[string](s.store, "mail").Enqueue(t.Context(), id, queue.EnqueueOptions{ID: id, Group: "g"}))
+				}
+				w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
+					if m.ID == "b" {
+						s.note(s.at().String())
+						return nil
+					}
+					c.end(s, m.Receipt)
+					time.Sleep(c.call)
+					return PauseGroup(time.Minute)
+				})
+				s.pass(time.Hour)
+				w.wantStop()
+				want(t, "next call", s.noted(), []string{(c.call + time.Minute).String()})
+				want(t, "events", s.seen(EventCancelled, EventLost, EventAcked, EventStoreFailed), []string{c.event, "acked b"})
+			})
+		})
+	}
+}
+
 func TestPauseLength(t *testing.T) {
 	for given, length := range map[time.Duration]time.Duration{-1: time.Second, 0: time.Second, time.Hour: time.Hour} {
 		h := func(context.Context, *queue.Received[int]) error {

@@ -11,8 +11,11 @@ import (
 // renewable reports whether the lease should be renewed: the handler is running
 // normally or is held, or the settlement has to wait for another commit.
 func (m *job) renewable() bool {
+	if m.lost != nil {
+		return false
+	}
 	if m.running {
-		return m.lost == nil && !m.stuck
+		return !m.stuck
 	}
 	return m.held || m.deferred || m.tries > 0
 }

@@ -23,6 +23,10 @@ func (w *worker) ready() []*job {
 
 // settled reports a committed settlement and frees the slot.
 func (w *worker) settled(m *job, r queue.Returned) {
+	if m.onlyPauses() { // EventLost has reported the message
+		w.forget(m)
+		return
+	}
 	v := m.verdict
 	e := eventFor(EventAcked, m)
 	e.Action = v.action
@@ -65,6 +69,12 @@ func (w *worker) settled(m *job, r queue.Returned) {
 // refuse handles a refused settlement or renewal.
 func (w *worker) refuse(m *job, err error) {
 	switch {
+	case m.onlyPauses(): // the next handler that is refused asks again
+		e := eventFor(EventStoreFailed, m)
+		e.Op = "settle"
+		e.Err = err
+		w.emit(e, "")
+		w.forget(m)
 	case m.verdict.acks() && errors.Is(err, queue.ErrStale):
 		w.lose(m, err) // the message is still live, so no earlier ack was committed
 	case errors.Is(err, queue.ErrLost) && m.uncertain:

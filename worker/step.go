@@ -46,7 +46,8 @@ import (
 //
 // Step waits for a store that is unavailable until the attempt's context ends.
 // It tries a save that fails otherwise Options.StoreFailures times (20 if that
-// is negative), and returns queue.ErrLost at once if the claim is lost.
+// is negative), and returns queue.ErrLost at once if the claim is lost. After
+// queue.ErrFull the message is snoozed, which counts no failure.
 //
 // After any error that is not from f or ctx, no further step starts, and the
 // message is not acked even if the handler returns nil. Outside a handler, Step

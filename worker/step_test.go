@@ -256,7 +256,8 @@ func TestStepWhoseSaveFails(t *testing.T) {
 		"uncertain and committed": {uncertain, 1, true, 1, 0},
 		"uncertain and lost":      {uncertain, 1, false, 1, 0},
 		"briefly full":            {queue.ErrFull, 2, false, 1, 0},
-		"full":                    {queue.ErrFull, 3, false, 2, 1},
+		"full":                    {queue.ErrFull, 3, false, 2, 0},
+		"broken":                  {errDisk, 3, false, 2, 1},
 		"a long outage":           {queue.ErrUnavailable, 100, false, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -137,6 +137,10 @@ func (w *worker) startHeld() {
 		return
 	}
 	m := w.jobs[at]
+	if w.mayBeLate(m) {
+		w.release(m, errLate) // the store ends it, or delivers it again
+		return
+	}
 	for _, other := range w.jobs {
 		if other == m || !other.active() {
 			continue
@@ -154,6 +158,19 @@ func (w *worker) startHeld() {
 	m.alone = true
 	w.emitSuspect(eventAlone, m)
 	w.start(m)
+}
+
+var errLate = errors.New("its NotAfter may have passed while it waited to run alone")
+
+// mayBeLate reports whether the NotAfter of m may have passed since its claim.
+// It counts from the store's time of the claim, because the worker's clock may
+// differ. After a clock jump only the store can tell.
+func (w *worker) mayBeLate(m *job) bool {
+	if m.d.NotAfter.IsZero() {
+		return false
+	}
+	left := m.d.NotAfter.Sub(m.d.Deadline.Add(-m.source.o.Lease))
+	return w.jumps > m.claimed.jumps || w.due(m.claimed.at.Add(left))
 }
 
 func (w *worker) emitSuspect(kind EventKind, m *job) {

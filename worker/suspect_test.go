@@ -200,6 +200,39 @@ func TestHeldSuspectEndsWithoutRunning(t *testing.T) {
 	}
 }
 
+func TestHeldSuspectDoesNotStartAfterItsNotAfter(t *testing.T) {
+	for name, c := range map[string]struct {
+		ttl, jump time.Duration
+		state     queue.State
+		starts    []string
+	}{
+		"in time":         {11 * time.Second, 0, queue.Completed, []string{"long 0s", "suspect 10s"}},
+		"late":            {10 * time.Second, 0, queue.Expired, []string{"long 0s"}},
+		"after a suspend": {20 * time.Second, 30 * time.Second, queue.Expired, []string{"long 0s"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, func(s *fixture) {
+				s.configure("mail", queue.Settings{Retention: time.Hour})
+				s.enqueue("long")
+				w := s.start(Options{Concurrency: 2}, s.timed(map[string]time.Duration{"long": 10 * time.Second}))
+				synctest.Wait()
+				o := queue.EnqueueOptions{ID: "suspect", Delay: time.Second, TTL: c.ttl}
+				must(queue.New[string](s.store, "mail").Enqueue(t.Context(), "", o))
+				want(t, "pause", s.store.Pause(t.Context(), "mail", queue.PauseOptions{For: 2 * time.Second}), nil)
+				s.pass(time.Second)
+				s.reapTimes("mail", "suspect", 2)
+				s.pass(2 * time.Second)
+				want(t, "claims", s.seen(EventClaimed), []string{"claimed long", "claimed suspect"})
+				s.jump(c.jump)
+				s.pass(time.Minute)
+				w.wantStop()
+				want(t, "starts", s.noted(), c.starts)
+				want(t, "state", s.outcome("suspect").State, c.state)
+			})
+		})
+	}
+}
+
 func TestSuspectIgnoresStuckHandlers(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("stuck")

@@ -39,7 +39,7 @@ type verdict struct {
 	err         error          // what the handler returned, or the *PanicError
 	panicked    bool           // or called Goexit
 	followUps   []queue.Change // committed with the settlement
-	pausesGroup bool           // for ActionPause
+	pause       pause          // what the handler asked for; zero: none
 	result      []byte         // committed with the ack
 	sleeps      bool           // the snooze comes from Sleep
 	checkpoint  []byte         // records that sleep, in the same commit
@@ -86,6 +86,7 @@ func (v verdict) directed(ctx context.Context) verdict {
 	// This includes Discard, whose ack would record the message as completed.
 	if errors.Is(context.Cause(ctx), ErrCancelled) {
 		v.action = ActionCancel
+		v.pause, _ = directiveIn(v.err).(pause) // it concerns the other messages
 		v.most = 0
 		return v
 	}

@@ -156,7 +156,7 @@ func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	}
 	suspects := false
 	for _, d := range c.Deliveries {
-		m := &job{source: s.source, d: d, leased: w.leasedSince(began)}
+		m := &job{source: s.source, d: d, claimed: began, leased: w.leasedSince(began)}
 		w.jobs = append(w.jobs, m)
 		w.emit(eventFor(EventClaimed, m), "")
 		m.suspect = w.isSuspect(m)

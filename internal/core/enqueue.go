@@ -56,6 +56,9 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 	}
 	// After a Replace there are fewer than before, and the new message adds none.
 	if limit := q.Settings.MaxPending; limit != 0 && !tx.uncapped && q.Counts.pending() >= max(limit, pending) {
+		if tx.moreLate && q.Counts.Expiring > 0 {
+			abortIf(latePending{})
+		}
 		return queue.Enqueued{}, queueFull(name, limit)
 	}
 	m := q.newMessage(in.Payload)

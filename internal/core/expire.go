@@ -18,6 +18,12 @@ const maxExpire = 256
 // found for the clock to be trusted.
 const maxLateness = int64(30 * 24 * time.Hour / time.Millisecond)
 
+// latePending is the error of an enqueue to a full queue that may hold more late
+// messages than one operation ends. Run sweeps, and repeats the operation.
+type latePending struct{}
+
+func (latePending) Error() string { return "late messages have to be ended first" }
+
 // setNotAfter gives a new message its expiry time. m.Meta must be its own.
 func (tx *Tx) setNotAfter(m *Message, in queue.Message) {
 	at := tx.Now.after(in.TTL)

@@ -38,6 +38,7 @@ func Refusals() map[string]any {
 		"tooManyPeriodic":   tooManyPeriodic,
 		"unfinishedRemoval": unfinishedRemoval,
 		"tickPending":       func() error { return tickPending{} },
+		"latePending":       func() error { return latePending{} },
 		"removalPending":    func(name string) error { return removalPending{name} },
 	}
 }

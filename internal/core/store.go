@@ -103,6 +103,8 @@ func Run(ctx context.Context, b Runner, op *Op) error {
 		case errors.Is(refusal, tickPending{}):
 			op.Ticked = true
 			_, err = fireTicks(ctx, b)
+		case errors.Is(refusal, latePending{}):
+			err = sweep(ctx, b)
 		default:
 			return refusal
 		}

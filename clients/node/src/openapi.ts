@@ -851,6 +851,11 @@ export interface components {
             key?: string;
             kind?: string;
             last_error?: string;
+            /**
+             * Format: date-time
+             * @description the time from which the attempt must not start
+             */
+            not_after?: string;
             /** @description the enqueued value, with white space between tokens removed */
             payload: unknown;
             queue: string;

@@ -124,7 +124,7 @@ function Queue:deliver(id, s, o, out)
   }
   -- The reply is stored too, so leave out what is usually empty.
   if m.Key ~= '' then d.Key = m.Key end
-  if m.Meta then d.Group = m.Meta.Group end
+  if m.Meta then d.Group, d.NotAfter = m.Meta.Group, m.Meta.NotAfter end
   if m.Meta then d.Kind, d.Headers, d.Children = m.Meta.Kind, m.Meta.Headers, m.Meta.Children end
   if checkpoint then d.Checkpoint, d.UncountedExpiries = checkpoint, m.Meta.UncountedExpiries end
   if m.Attempts > 1 or m.LastError ~= '' then d.LastError, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end

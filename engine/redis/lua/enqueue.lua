@@ -36,7 +36,10 @@ function tx.enqueue(name, message, flow)
     q:finish(id, s, s.Pending, 'Superseded', {State = 'cancelled', Error = 'replaced'})
     s = q:slot(id)
   end
-  if limit and q:pending() >= max(limit, pending) then refuse('queueFull', name, limit) end
+  if limit and q:pending() >= max(limit, pending) then
+    if tx.moreLate and q.Counts.expiring > 0 then refuse('latePending') end
+    refuse('queueFull', name, limit)
+  end
   local m = q:newMessage(message.Payload)
   m.Key, m.NotBefore, m.Meta = message.Key or '', max(message.NotBefore or 0, tx.after(message.Delay or 0)), x
   q:putSlot(id, s, newSlot(m, s.Claimed))

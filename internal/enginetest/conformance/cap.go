@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"errors"
+	"fmt"
 
 	"example.com/holdfast/queue"
 )
@@ -12,6 +13,7 @@ var capCases = []testCase{
 	{"enqueues that add no message", capNoNewMessage},
 	{"accepted work is exempt", capExempt},
 	{"late messages make way", capExpiry},
+	{"very many late messages make way", capManyLate},
 	{"concurrent producers", capConcurrent},
 }
 
@@ -76,6 +78,27 @@ func capExpiry(s *fixture) {
 	s.put(mail, "a", ttl(minute))
 	s.Advance(minute)
 	s.put(mail, "b")
+}
+
+// One operation ends only the earliest of them, and a refusal undoes that.
+func capManyLate(s *fixture) {
+	var late []queue.Message
+	for i := range 300 {
+		late = append(late, message(fmt.Sprint(i), ttl(minute)))
+	}
+	for _, enqueue := range []func(){
+		func() { s.put(mail, "a") },
+		func() { s.enqueueBatch(mail, message("a")) },
+		func() { s.flow(node(desk, "root", node(mail, "a"))) },
+	} {
+		s.configure(mail, queue.Settings{})
+		s.enqueueBatch(mail, late...)
+		s.configure(mail, queue.Settings{MaxPending: 1})
+		s.Advance(minute)
+		enqueue()
+		s.isFull(message("b"))
+		s.ack(s.take(mail, "a").Receipt)
+	}
 }
 
 func capConcurrent(s *fixture) {

@@ -50,7 +50,7 @@ func (s *sim) leasesAtRiskSince(t time.Time) bool {
 // injectFaults runs the first phase. Each type of fault that the seed has
 // selected comes and goes in a goroutine of its own, so the types overlap.
 func (s *sim) injectFaults(r dice) {
-	types := some(r, 0.6, s.killWorker, s.stopWorker, s.restartWorker, s.suspendMachine, s.disturbClock, s.pauseQueue, s.capQueue, s.banGroup)
+	types := some(r, 0.6, s.killWorker, s.stopWorker, s.restartWorker, s.suspendMachine, s.disturbClock, s.pauseQueue, s.capQueue, s.banGroup, s.runSchedule)
 	if s.backend.Disk != nil {
 		types = append(types, some(r, 0.6, s.killInCommit, s.stopInCommit, s.fillDisk)...)
 	}

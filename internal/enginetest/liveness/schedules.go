@@ -39,6 +39,24 @@ func (s *sim) setSchedules(r dice) {
 	}
 }
 
+// runSchedule is an operator's "run now". The message must run like a tick, and
+// the schedule must go on afterwards.
+func (s *sim) runSchedule(r dice) {
+	if len(s.schedules) == 0 {
+		return
+	}
+	c := pick(r, s.schedules...)
+	var e queue.Enqueued
+	err := s.call(func(ctx context.Context, store queue.Store) (err error) {
+		e, err = store.RunPeriodic(ctx, c.Queue, c.Name)
+		return err
+	})
+	s.note(c.Name, "is run by hand: %s, kept %v, error %v", e.ID, e.Kept, err)
+	if err == nil {
+		s.find(e.Ref())
+	}
+}
+
 // newTick returns the job for a message of c.
 func (s *sim) newTick(c *schedule, id string) *job {
 	s.note(c.Name, "has enqueued %s", id)
