@@ -278,8 +278,8 @@ func TestMaxmemory(t *testing.T) {
 	f.is(errOf(f.Show(ctx, "q", "follow-up")), nil)
 
 	// A call is not refused for sharing a script with one that needs memory.
-	pause := encodeCall(core.Call{Name: "setPaused", Args: []any{"q", true}})
-	batch := []*request{{ctx: ctx, op: &core.Op{Payloads: []int{1}}, encoded: pause}, {ctx: ctx, op: &core.Op{}, encoded: pause}}
+	resume := encodeCall(core.Call{Name: "resume", Args: []any{"q", queue.ResumeOptions{}}})
+	batch := []*request{{ctx: ctx, op: &core.Op{Payloads: []int{1}}, encoded: resume}, {ctx: ctx, op: &core.Op{}, encoded: resume}}
 	f.r.Serve(batch)
 	f.is(batch[0].err, queue.ErrFull)
 	f.is(batch[1].err, nil)

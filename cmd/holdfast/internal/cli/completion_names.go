@@ -63,7 +63,7 @@ var operandSpecs = map[string]operandSpec{
 var (
 	flagNames  = map[string]nameSource{"queue": queueNames, "namespace": namespaces}
 	flagValues = map[string][]string{
-		"state":         {"ready", "scheduled", "blocked", "processing"},
+		"state":         {"pending", "ready", "scheduled", "blocked", "processing", "finished", "completed", "failed", "cancelled", "expired"},
 		"on-dead-owner": {"stop", "recover"},
 		"if-exists":     {"refuse", "keep", "replace"},
 	}

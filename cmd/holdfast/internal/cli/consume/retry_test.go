@@ -45,7 +45,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	if len(rows) != 2 {
 		t.Fatalf("failed: %q", rows)
 	}
-	name := clitest.Decode[display.EntryLine](t, rows[1]).FailedName
+	name := clitest.Decode[display.EntryLine](t, rows[0]).FailedName // newest first
 	if got := s.Must("reprocess", name, "--json"); got != fmt.Sprintf(`{"failed_name":"%s","queue":"chat","id":"m","result":"reprocessed"}`+"\n", name) {
 		t.Errorf("reprocess: %s", got)
 	}

@@ -81,7 +81,7 @@ func TestWorkExitStatus(t *testing.T) {
 				}
 			} else if len(rows) != 2 {
 				t.Errorf("failed: %q", rows)
-			} else if e := clitest.Decode[display.EntryLine](t, rows[1]); e.LastError != c.cause || e.Attempts != c.attempts || !strings.HasPrefix(e.FailedName, "m~") {
+			} else if e := clitest.Decode[display.EntryLine](t, rows[0]); e.LastError != c.cause || e.Attempts != c.attempts || !strings.HasPrefix(e.FailedName, "m~") {
 				t.Errorf("failed: %+v", e)
 			}
 			st := chat(s)
