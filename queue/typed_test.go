@@ -197,6 +197,7 @@ func TestMessageHasEveryOption(t *testing.T) {
 	o := queue.EnqueueOptions{
 		ID: "a", Key: "b", NotBefore: time.Unix(1, 0), Delay: 2, IfExists: queue.Keep, Unique: "c",
 		UniqueFor: 3, Priority: 4, Retention: 5, Kind: "d", Headers: map[string]string{"e": "f"},
+		Group: "g", NotAfter: time.Unix(6, 0), TTL: 7,
 	}
 	m := reflect.ValueOf(queue.New[int](nil, "mail").Message(1, o))
 	for field, got := range m.Fields() {

@@ -28,7 +28,7 @@ func TestCheckDetectsEachLostField(t *testing.T) {
 			s := memory.New(&memory.Options{Now: clock.Now})
 			defer s.Close()
 			want := Messages(t, clock.Now())["Delay"]
-			if f.Name == "NotBefore" {
+			if f.Type == reflect.TypeFor[time.Time]() {
 				want = Messages(t, clock.Now())["NotBefore"]
 			}
 			stored := want

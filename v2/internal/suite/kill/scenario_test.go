@@ -32,6 +32,7 @@ var killedIn = []string{
 	"failed-namespace", "reap-named", "groups", "import", "import-close", "import-abandon",
 	"index-flush", "index-compact", "index-delete", "collect",
 	"outcome", "run-now", "flow-enqueue", "flow-last-child", "flow-fail", "cancel-running", "flow-cancel", "periodic", "tick", "sweep",
+	"checkpoint", "history", "release-and-pause", "expire",
 }
 
 var notKilledIn = map[string]string{
