@@ -166,6 +166,7 @@ var refusals = []error{
 	queue.ErrInvalid, queue.ErrInvalidName, queue.ErrInvalidPayload, queue.ErrInvalidReceipt, queue.ErrTooLarge,
 	queue.ErrDuplicate, queue.ErrFlowFailed, queue.ErrNotFound, queue.ErrLeased, queue.ErrWaiting, queue.ErrStale, queue.ErrGone,
 	queue.ErrFailedExists, queue.ErrNotFailed, queue.ErrInFlight, queue.ErrChildLost, queue.ErrUnresolved, context.Canceled,
+	queue.ErrQueueFull,
 }
 
 // classOf names the refusals that err matches. It returns an error if there are none.
