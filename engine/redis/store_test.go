@@ -101,7 +101,14 @@ func TestLostOrForeignKeys(t *testing.T) {
 	}
 }
 
+// Verify stops at the first problem and reads the records in the server's hash
+// order, which is random. Each case must therefore cause one kind of problem.
 func TestVerifyFindsDamage(t *testing.T) {
+	// A history is found through its message's outcome.
+	const dropHistory = `
+		local name = 'note q history:' .. r.Generation
+		assert(redis.call('HDEL', R, name) + redis.call('ZREM', I, name .. '\t') == 2)
+		`
 	server := startServer(t)
 	for _, c := range []struct{ want, key, script string }{
 		{"unreadable record", "slot q a", "r = 7"},
@@ -117,10 +124,10 @@ func TestVerifyFindsDamage(t *testing.T) {
 		{"out of order", "slot q m0", `r[1][8] = 'k' redis.call('ZREM', I, 'ready q a2\tm0')
 			redis.call('ZADD', I, 0, 'ready q a2\tm0', 0, 'head q k\tm0', 0, 'key q k\t1 a2\tm0', 0, 'key q k\t0 a0\ta')`},
 		{"missing index entry", "note q last:b", "r.Expires = 2^50"},
-		{"outcome does not match", "note q last:b", "r.Generation = 'x'"},
+		{"outcome does not match", "note q last:b", dropHistory + "r.Generation = 'x'"},
 		{"unique key not held", "slot q a", "r[2][16] = {Unique = 'x'}"},
 		{"missing child", "slot q a", "r[2][16] = {Children = 1}"},
-		{"outcome does not match", "header", `redis.call('HDEL', R, 'note q last:b')`},
+		{"outcome does not match", "note q last:b", dropHistory + "redis.call('HDEL', R, 'note q last:b') do return 1 end"},
 		{"number of failed children", "slot q a", "r[2][16] = {FailedChildren = 1}"},
 		{"number of live children", "slot q a", "r[2][16] = {LiveChildren = 1}"},
 		{"no record matches", "header", `redis.call('ZADD', I, 0, 'expiry a1 q\tlast:b')`},
