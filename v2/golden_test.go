@@ -78,9 +78,9 @@ func TestGolden(t *testing.T) {
 }
 
 func TestEarlierLayoutsAreRefused(t *testing.T) {
-	for _, name := range []string{"old-plain", "old-spares", "old-index", "old-index-2", "old-index-3"} {
+	for _, name := range []string{"old-plain", "old-spares", "old-index", "old-index-2", "old-index-3", "old-index-4"} {
 		t.Run(name, func(t *testing.T) {
-			storetest.MustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), queue.ErrVersion, disk.StateFile)
+			storetest.MustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), queue.ErrVersion, "before Holdfast 0.1.0")
 		})
 	}
 }

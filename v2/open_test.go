@@ -10,12 +10,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -151,6 +153,35 @@ func TestReplacedWhileOpen(t *testing.T) {
 			storetest.Unchanged(t, filepath.Dir(dir), before)
 		})
 	}
+}
+
+// A handle that is open while a later release upgrades the store changes nothing.
+func TestUpgradedWhileOpen(t *testing.T) {
+	ctx := t.Context()
+	dir := filepath.Join(t.TempDir(), "store")
+	s, err := holdfast.Create(ctx, dir, nil)
+	mustDo(t, err)
+	defer s.Close()
+	mustEnqueue(t, s, "mail", small("acked"))
+	mustDo(t, s.Ack(ctx, mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt)) // leaves an object to collect
+	mustEnqueue(t, s, "mail", small("a"))
+	receipt := mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt
+
+	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
+	later := disktest.WithValidSum(strings.Replace(string(storetest.MustRead(t, path)), `["index-`, `["index-9`, 1))
+	mustDo(t, os.WriteFile(path+".new", []byte(later), 0o600), os.Rename(path+".new", path))
+	before := storetest.TreeOf(t, filepath.Dir(dir))
+	for name, err := range map[string]error{
+		"Enqueue": second(s.Enqueue(ctx, "mail", small("b"))),
+		"Ack":     s.Ack(ctx, receipt),
+		"Status":  second(s.Status(ctx, queue.StatusOptions{})),
+		"WaitDue": s.WaitDue(ctx, "mail"),
+		"Recover": second(filestore.Of(s).Recover(ctx)),
+		"Collect": second(filestore.Of(s).Collect(ctx, filestore.CollectOptions{})),
+	} {
+		storetest.WantError(t, name, err, queue.ErrVersion, "later release")
+	}
+	storetest.Unchanged(t, filepath.Dir(dir), before)
 }
 
 // Any change to state.json invalidates the cached state.

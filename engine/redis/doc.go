@@ -46,7 +46,7 @@
 //
 // holdfast:{NAME}:records is a hash. lua/record.lua defines its MessagePack values.
 //
-//	format                 the text "holdfast 3"
+//	format                 the text "holdfast 4"
 //	header                 store ID, creation time, revision, fence, sizes of the keys
 //	queue QUEUE            settings, counts and counters
 //	slot QUEUE ID          the pending and the claimed generation

@@ -76,6 +76,7 @@ func TestLostOrForeignKeys(t *testing.T) {
 		"no index entry": {"redis.call('ZPOPMAX', I)", queue.ErrCorrupt, queue.ErrCorrupt},
 		"foreign index":  {"redis.call('SET', I, 'x')", queue.ErrCorrupt, queue.ErrCorrupt},
 		"foreign":        {"redis.call('SET', R, 'x')", queue.ErrReplaced, queue.ErrVersion},
+		"before 0.1.0":   {"redis.call('HSET', R, 'format', 'holdfast 3')", queue.ErrVersion, queue.ErrVersion},
 		"newer":          {"redis.call('HSET', R, 'format', 'holdfast 999')", queue.ErrVersion, queue.ErrVersion},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -58,6 +58,13 @@ func (c *conn) Exec(query string, args ...any) (changed int64, err error) {
 	return changed, err
 }
 
+func (c *conn) Script(text string) error {
+	if c.failed == nil {
+		c.failed = c.run(text)
+	}
+	return c.failed
+}
+
 func (c *conn) withStatement(query string, f func(*sql.Stmt) error) error {
 	if c.failed != nil {
 		return c.failed

@@ -21,6 +21,7 @@ import (
 type database struct {
 	pool     *sql.DB
 	options  Options
+	schema   tables.Schema
 	path, id string
 	file     fs.FileInfo
 	log      writeAheadLog
@@ -37,9 +38,9 @@ type database struct {
 // maxReaders limits the connections that reads take from the pool.
 const maxReaders = 4
 
-func newDatabase(pool *sql.DB, o Options) *database {
+func newDatabase(pool *sql.DB, o Options, schema tables.Schema) *database {
 	open, cancel := context.WithCancelCause(context.Background())
-	db := &database{pool: pool, options: o, open: open, reading: make(chan struct{}, maxReaders)}
+	db := &database{pool: pool, options: o, schema: schema, open: open, reading: make(chan struct{}, maxReaders)}
 	db.watcher.arrived = make(chan struct{}, 1)
 	db.close = sync.OnceValue(func() error {
 		cancel(queue.ErrClosed)
@@ -67,7 +68,7 @@ func (db *database) now() core.Instant {
 
 // openTables reads the header in c's transaction. cached may be nil.
 func (db *database) openTables(c tables.Conn, cached *tables.Tables) (*tables.Tables, error) {
-	t, err := tables.Open(c, cached)
+	t, err := db.schema.Open(c, cached)
 	if err != nil {
 		return nil, err
 	}

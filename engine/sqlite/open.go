@@ -22,8 +22,12 @@ import (
 // documentation has an example for each driver. Otherwise Open returns
 // queue.ErrUnsafe and names the parameter to add. It returns queue.ErrNoStore if
 // the database has no store, queue.ErrVersion if it is not a SQLite database or
-// its holdfast_ tables are not those of this version, queue.ErrInvalid if it is
-// in memory, and [ErrBusy].
+// the store is from a later release, queue.ErrCorrupt if a table or index is
+// missing, queue.ErrInvalid if the database is in memory, and [ErrBusy].
+//
+// Open upgrades the schema of an earlier release in one transaction, which is
+// durable on nil. From then on, all calls of programs of that release return
+// queue.ErrVersion. See [Options.NoUpgrade].
 func Open(ctx context.Context, db *sql.DB, o *Options) (*Store, error) {
 	return open(ctx, db, o, mustExist)
 }
@@ -53,6 +57,11 @@ const (
 const minPageBytes = 512
 
 func open(ctx context.Context, pool *sql.DB, o *Options, mode openMode) (*Store, error) {
+	return openSchema(ctx, pool, o, mode, tables.Current())
+}
+
+// openSchema lets tests act as another release.
+func openSchema(ctx context.Context, pool *sql.DB, o *Options, mode openMode, schema tables.Schema) (*Store, error) {
 	if pool == nil {
 		return nil, &queue.FieldError{Field: "db", Reason: "is nil", Err: queue.ErrInvalid}
 	}
@@ -60,7 +69,7 @@ func open(ctx context.Context, pool *sql.DB, o *Options, mode openMode) (*Store,
 	if err != nil {
 		return nil, err
 	}
-	db := newDatabase(pool, options)
+	db := newDatabase(pool, options, schema)
 	ctx, cancel := db.limitWait(ctx)
 	defer cancel()
 	if err := db.whileBusy(ctx, func() error { return db.start(ctx, mode) }); err != nil {
@@ -72,8 +81,8 @@ func open(ctx context.Context, pool *sql.DB, o *Options, mode openMode) (*Store,
 	return &Store{core.NewStore(db, options.MaxPayloadBytes, options.MaxPayloadDepth), db}, nil
 }
 
-// start validates the database, and creates the store if necessary. It writes
-// nothing before the validation has passed.
+// start validates the database, and creates or upgrades the store if necessary.
+// It writes nothing before the validation has passed.
 func (db *database) start(ctx context.Context, mode openMode) error {
 	l, err := db.borrow(ctx)
 	if err != nil {
@@ -83,9 +92,9 @@ func (db *database) start(ctx context.Context, mode openMode) error {
 	if err := db.locate(l.conn); err != nil {
 		return err
 	}
-	var exists bool
+	var version int64
 	err = l.transact("BEGIN", func() (err error) {
-		exists, err = db.inspect(l.conn, mode)
+		version, err = db.inspect(l.conn, mode)
 		return err
 	})
 	if err != nil {
@@ -104,8 +113,12 @@ func (db *database) start(ctx context.Context, mode openMode) error {
 	if err := db.log.adopt(l, true); err != nil {
 		return err
 	}
-	if !exists {
-		if err := l.transact("BEGIN IMMEDIATE", func() error { return db.create(l.conn, mode) }); err != nil {
+	if version != db.schema.Version() {
+		err := l.transact("BEGIN IMMEDIATE", func() error { return db.migrate(l.conn, mode) })
+		if errors.Is(err, queue.ErrReadOnly) && version != 0 {
+			return fmt.Errorf("%w: %w", db.schema.Require(version), err)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -144,23 +157,41 @@ func (db *database) locate(c *conn) error {
 	return nil
 }
 
-// inspect reports whether the database has a store, and reads its ID. It returns
-// an error if mode forbids what it finds.
-func (db *database) inspect(c *conn, mode openMode) (exists bool, err error) {
-	exists, err = tables.Exists(c)
+// inspect returns the schema version of the store, or 0 if there is none. It
+// returns an error if mode or the options forbid what it finds. If the version is
+// the current one, it reads the store's ID.
+func (db *database) inspect(c *conn, mode openMode) (version int64, err error) {
+	version, err = tables.StoredVersion(c)
 	switch {
 	case err != nil:
-		return false, err
-	case !exists && mode == mustExist:
-		return false, queue.ErrNoStore
-	case !exists:
-		return false, nil
+		return 0, err
+	case version == 0 && mode == mustExist:
+		return 0, queue.ErrNoStore
+	case version == 0:
+		return 0, nil
+	}
+	if err := db.schema.Supports(version); err != nil {
+		return 0, err
+	}
+	switch {
 	case mode == mustCreate:
-		return true, queue.ErrExists
+		return 0, queue.ErrExists
+	case version == db.schema.Version():
+		return version, db.identify(c)
+	case db.options.NoUpgrade:
+		return 0, db.schema.Require(version)
+	}
+	return version, nil
+}
+
+// identify checks that a store of the current version is complete, and reads its ID.
+func (db *database) identify(c *conn) error {
+	if err := tables.CheckObjects(c); err != nil {
+		return err
 	}
 	header, err := tables.ReadHeader(c)
 	db.id = header.ID
-	return true, err
+	return err
 }
 
 // enableWAL changes a setting of the file, which all connections then follow.
@@ -175,14 +206,23 @@ func enableWAL(c *conn) error {
 	return c.run("PRAGMA schema_version", new(int64)) // opens the log
 }
 
-// create creates the store and commits, unless another process was faster.
-func (db *database) create(c *conn, mode openMode) error {
-	if exists, err := db.inspect(c, mode); err != nil || exists {
+// migrate creates or upgrades the store and commits, unless another process was
+// faster.
+func (db *database) migrate(c *conn, mode openMode) error {
+	version, err := db.inspect(c, mode)
+	if err != nil || version == db.schema.Version() {
 		return err
 	}
-	db.id = newToken()
-	if err := tables.Create(c, db.id, db.now()); err != nil {
+	if version == 0 {
+		err = db.schema.Create(c, newToken(), db.now())
+	} else {
+		err = db.schema.Upgrade(c, version)
+	}
+	if err != nil {
 		return err
 	}
-	return c.run("COMMIT")
+	if err := db.identify(c); err != nil {
+		return err
+	}
+	return c.run("COMMIT") // the commit point
 }

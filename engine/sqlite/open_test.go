@@ -42,6 +42,7 @@ func TestRefusedFilesAreUnchanged(t *testing.T) {
 		store        bool
 		mode         openMode
 		want         error
+		names        string
 	}{
 		"no store":      {script: "CREATE TABLE users (id)", mode: mustExist, want: queue.ErrNoStore},
 		"exists":        {store: true, mode: mustCreate, want: queue.ErrExists},
@@ -49,8 +50,9 @@ func TestRefusedFilesAreUnchanged(t *testing.T) {
 		"text":          {text: strings.Repeat("notes\n", 1000), mode: mayCreate, want: queue.ErrVersion},
 		"foreign table": {script: "CREATE TABLE Holdfast_Messages (id)", mode: mayCreate, want: queue.ErrVersion},
 		"UTF-16":        {script: "PRAGMA encoding = 'UTF-16'; CREATE TABLE users (id)", mode: mayCreate, want: queue.ErrVersion},
-		"missing index": {store: true, script: "DROP INDEX holdfast_by_key", mode: mayCreate, want: queue.ErrVersion},
-		"newer":         {store: true, script: "UPDATE holdfast_store SET version = 99", mode: mayCreate, want: queue.ErrVersion},
+		"missing index": {store: true, script: "DROP INDEX holdfast_by_key", mode: mayCreate, want: queue.ErrCorrupt},
+		"before 0.1.0":  {store: true, script: "UPDATE holdfast_store SET version = 4", mode: mayCreate, want: queue.ErrVersion, names: "before Holdfast 0.1.0"},
+		"newer":         {store: true, script: "UPDATE holdfast_store SET version = 99", mode: mayCreate, want: queue.ErrVersion, names: "version 99 is from a later release"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := newPath(t)
@@ -65,7 +67,11 @@ func TestRefusedFilesAreUnchanged(t *testing.T) {
 			}
 			before := filesBeside(t, path)
 			db := openSQL(t, path)
-			wantError(t, errOf(open(t.Context(), db, nil, c.mode)), c.want)
+			_, err := open(t.Context(), db, nil, c.mode)
+			wantError(t, err, c.want)
+			if !strings.Contains(err.Error(), c.names) {
+				t.Errorf("got %q, want it to say %q", err, c.names)
+			}
 			must(t, db.Close())
 			if !maps.Equal(before, filesBeside(t, path)) {
 				t.Error("the files have changed")

@@ -41,6 +41,11 @@ type Options struct {
 	// testing/synctest bubble, which cannot wait for file events.
 	PollInterval time.Duration
 
+	// NoUpgrade makes opening a store with the schema of an earlier release return
+	// queue.ErrVersion. Set it in a tool that must not stop the programs of that
+	// release. False: opening upgrades the schema.
+	NoUpgrade bool
+
 	// CloseDB makes Close also close the *sql.DB.
 	CloseDB bool
 

@@ -1,7 +1,7 @@
 -- Records and payloads, and the commit. doc.go describes the three keys.
 
 local RECORDS, PAYLOADS = KEYS[1], KEYS[3]
-local FORMAT = 'holdfast 3'
+local FORMAT = 'holdfast 4'
 
 -- In these tables, false means that there is no value.
 local stored, written, kinds = {}, {}, {} -- records by key

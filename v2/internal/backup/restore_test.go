@@ -213,7 +213,7 @@ func TestRestoreRefusesLayoutWithoutIndex(t *testing.T) {
 	list[0].data = old
 	must(t, f.backup(f.dir), os.WriteFile(filepath.Join(f.dir, disk.StateFile), old, 0o600))
 	for _, err := range []error{f.restore(), f.restoreTar(f.tar(list))} {
-		wantError(t, err, queue.ErrVersion, "earlier layout")
+		wantError(t, err, queue.ErrVersion, "before Holdfast 0.1.0")
 		if e, ok := errors.AsType[*filestore.BackupError](err); !ok || e.Entry != disk.StateFile || errors.Is(err, queue.ErrCorrupt) {
 			t.Errorf("got %#v, want a BackupError for the state that is not ErrCorrupt", err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/index"
 )
@@ -27,8 +28,10 @@ const (
 	protocol = "fs-safe-json-queue"
 	version  = 2
 
-	// indexFeature is required in every state. Earlier layouts lack it.
-	indexFeature = "index-4"
+	// indexFeature is required in every state. Its number is the version of the
+	// layout, which was firstLayout in release 0.1.0.
+	indexFeature = "index-5"
+	firstLayout  = 5
 
 	recordsStart = `,"records":[` + "\n"
 
@@ -170,10 +173,21 @@ func diagnose(file string, text []byte, cause error) error {
 		e.Reason = fmt.Sprintf("version %d is not supported; this program reads version %d", found.Version, version)
 	case found.Features != nil && !slices.Contains(found.Features, indexFeature):
 		e.Err = queue.ErrVersion
-		e.Reason = "the store has an earlier layout; drain it with the build that created it, then create a new store"
+		e.Reason = rules.FormatReason("index layout", layoutOf(found.Features...), firstLayout, layoutOf(indexFeature))
 	case unknown >= 0:
 		e.Err = queue.ErrVersion
 		e.Reason = fmt.Sprintf("feature %.64q is not supported; use a newer program", found.Features[unknown])
 	}
 	return e
+}
+
+// layoutOf returns the number in the feature index-N. The earliest layouts have
+// none, and count as 0.
+func layoutOf(features ...string) (n int64) {
+	for _, f := range features {
+		if _, err := fmt.Sscanf(f, "index-%d", &n); err == nil {
+			break
+		}
+	}
+	return n
 }

@@ -23,11 +23,15 @@ type Tables struct {
 	args     []any
 }
 
-// Open reads the header in c's transaction. It returns cached, the tables of an
-// earlier transaction, if nobody has committed since. cached may be nil.
-func Open(c Conn, cached *Tables) (*Tables, error) {
+// Open reads the header in c's transaction and requires the version of s. It
+// returns cached, the tables of an earlier transaction, if nobody has committed
+// since. cached may be nil.
+func (s Schema) Open(c Conn, cached *Tables) (*Tables, error) {
 	header, err := ReadHeader(c)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.Require(header.Version); err != nil {
 		return nil, err
 	}
 	t := cached

@@ -1,6 +1,6 @@
 // Package tables maps the records and indexes of package core to the SQL schema
-// in schema.sql. It runs inside a transaction that the caller owns, and imports
-// no SQLite driver.
+// that the scripts in migrations/ build. It runs inside a transaction that the
+// caller owns, and imports no SQLite driver.
 //
 // Primary records are rows (rows.go, save.go). Core's index entries are not
 // stored: they are read from SQL indexes on those rows (ranges.go, load.go).
@@ -8,11 +8,9 @@ package tables
 
 import (
 	"cmp"
-	_ "embed"
 	"fmt"
 	"strings"
 
-	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -25,57 +23,67 @@ type Conn interface {
 
 	// Exec returns the number of changed rows.
 	Exec(query string, args ...any) (changed int64, err error)
+
+	// Script runs any number of statements that have no parameters.
+	Script(text string) error
 }
 
-// version must change with every change to schema.sql, comments included.
-const version = 4
-
-//go:embed schema.sql
-var schema string
-
-func statements() []string { return strings.Split(strings.TrimSuffix(schema, ";\n"), ";\n\n") }
-
-// Create creates the tables of an empty store.
-func Create(c Conn, id string, now core.Instant) error {
-	for _, statement := range statements() {
-		if _, err := c.Exec(statement); err != nil {
-			return err
-		}
+// StoredVersion returns the version of the database's schema, or 0 if it holds no
+// store. It returns an error if the database cannot hold one, or has other
+// objects under Holdfast's names.
+func StoredVersion(c Conn) (version int64, err error) {
+	var encoding string
+	if err := c.Query("PRAGMA encoding", nil, []any{&encoding}, nil); err != nil || encoding != "UTF-8" {
+		return 0, cmp.Or(err, fmt.Errorf("the database uses %s, a store needs UTF-8: %w", encoding, queue.ErrVersion))
 	}
-	created := core.CreatedRecord(now).Value.(int64)
-	_, err := c.Exec("INSERT INTO holdfast_store (id, version, created) VALUES (?, ?, ?)", &id, new(int64(version)), &created)
-	return err
+	found, err := objectNames(c)
+	if err != nil || len(found) == 0 {
+		return 0, err
+	}
+	var hasVersion bool
+	err = c.Query("SELECT count(*) FROM pragma_table_info('holdfast_store') WHERE name = 'version'", nil, []any{&hasVersion}, nil)
+	if err != nil {
+		return 0, err
+	}
+	if !hasVersion {
+		return 0, fmt.Errorf("the database has holdfast_ tables, but no schema version in holdfast_store; use another database: %w", queue.ErrVersion)
+	}
+	if err := c.Query("SELECT version FROM holdfast_store", nil, []any{&version}, nil); err != nil {
+		return 0, err
+	}
+	if version <= 0 {
+		return 0, corrupt("holdfast_store has no row with a version")
+	}
+	return version, nil
 }
 
-// Exists reports whether the database holds a store. It returns an error if it
-// has a part of one, another version, or other objects under the same names.
-func Exists(c Conn) (bool, error) {
-	var name, text string
-	if err := c.Query("PRAGMA encoding", nil, []any{&text}, nil); err != nil || text != "UTF-8" {
-		return false, cmp.Or(err, fmt.Errorf("the database uses %s, a store needs UTF-8: %w", text, queue.ErrVersion))
-	}
-	found := map[string]string{}
-	err := c.Query("SELECT lower(name), sql FROM sqlite_schema WHERE lower(name) GLOB 'holdfast_*'", nil, []any{&name, &text}, func() bool {
-		found[name] = text
+// objectNames returns the names of the tables, indexes and views that start with
+// holdfast_.
+func objectNames(c Conn) (map[string]bool, error) {
+	var name string
+	found := map[string]bool{}
+	err := c.Query("SELECT lower(name) FROM sqlite_schema WHERE lower(name) GLOB 'holdfast_*'", nil, []any{&name}, func() bool {
+		found[name] = true
 		return true
 	})
-	if err != nil || len(found) == 0 {
-		return false, err
-	}
-	for _, statement := range statements() {
-		if name := strings.Fields(statement)[2]; found[name] != statement {
-			v := int64(version)
-			_ = c.Query("SELECT version FROM holdfast_store", nil, []any{&v}, nil) // only for a better message
-			return false, cmp.Or(checkVersion(v), fmt.Errorf("%s is missing or was not created by Holdfast; use another database: %w", name, queue.ErrVersion))
-		}
-	}
-	_, err = ReadHeader(c)
-	return err == nil, err
+	return found, err
 }
 
-func checkVersion(v int64) error {
-	if v != version {
-		return fmt.Errorf("schema version %d, this program reads %d; use the release that wrote it: %w", v, version, queue.ErrVersion)
+// CheckObjects returns queue.ErrCorrupt if a table or index that this package
+// reads is missing. It ignores how they were spelled when they were created.
+func CheckObjects(c Conn) error {
+	found, err := objectNames(c)
+	if err != nil {
+		return err
+	}
+	needed := []string{"holdfast_payloads"}
+	for _, r := range ranges {
+		needed = append(needed, strings.Fields(r.load)...)
+	}
+	for _, name := range needed {
+		if strings.HasPrefix(name, "holdfast_") && !found[name] {
+			return corrupt("%s is missing from the database", name)
+		}
 	}
 	return nil
 }
@@ -83,27 +91,27 @@ func checkVersion(v int64) error {
 // Header is the row of holdfast_store.
 type Header struct {
 	ID                   string
+	Version              int64
 	Revision, Fence      uint64
 	Writers              string
 	created, lastPayload int64
 	copying              string
 }
 
-// ReadHeader reads the header and checks the schema version.
+// ReadHeader reads the header. The caller must check its Version before it uses
+// any other table. No migration removes one of these columns, so that a program
+// can always find out that another has upgraded the store.
 func ReadHeader(c Conn) (h Header, err error) {
-	var v, rows int64
-	columns := []any{&h.ID, &v, &h.created, &h.Revision, &h.Fence, &h.lastPayload, &h.copying, &h.Writers}
+	var rows int64
+	columns := []any{&h.ID, &h.Version, &h.created, &h.Revision, &h.Fence, &h.lastPayload, &h.copying, &h.Writers}
 	err = c.Query("SELECT id, version, created, revision, fence, payloads, copying, writers FROM holdfast_store", nil, columns, func() bool {
 		rows++
 		return true
 	})
-	if err != nil {
-		return h, err
-	}
-	if rows != 1 {
+	if err == nil && rows != 1 {
 		return h, corrupt("holdfast_store has %d rows", rows)
 	}
-	return h, checkVersion(v)
+	return h, err
 }
 
 func corrupt(format string, args ...any) error {

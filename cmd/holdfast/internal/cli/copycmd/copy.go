@@ -66,7 +66,7 @@ its flag.`,
 			}
 			// Options has no read timeout: an unlocked read is not confirmed.
 			sess.Select(c.from)
-			return c.explain(sess.With(cmd.Context(), sess.Engine.OpenReadOnly, sess.Options(), func(source session.Store) error {
+			return c.explain(sess.WithSource(cmd.Context(), func(source session.Store) error {
 				return c.run(cmd.Context(), source)
 			}))
 		},

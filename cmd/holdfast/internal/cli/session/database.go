@@ -18,3 +18,11 @@ func databaseOptions(onBusy func(time.Duration) error) *storeurl.Options {
 		SQLiteDriver: sqlitedriver.Name,
 	}
 }
+
+// readDatabaseOptions is like databaseOptions, for a command that only reads. It
+// does not upgrade the store, which would stop the programs of an earlier release.
+func readDatabaseOptions(onBusy func(time.Duration) error) *storeurl.Options {
+	o := databaseOptions(onBusy)
+	o.SQLite.NoUpgrade = true
+	return o
+}

@@ -10,3 +10,5 @@ import (
 
 // databaseOptions returns no options, because this build has only the file engine.
 func databaseOptions(func(time.Duration) error) *storeurl.Options { return &storeurl.Options{} }
+
+var readDatabaseOptions = databaseOptions

@@ -28,12 +28,12 @@ func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) e
 		}
 		return err
 	}
-	return sess.with(ctx, sess.Engine.OpenReadOnly, sess.ReadOptions(), read, func(waited time.Duration) error {
+	return sess.with(ctx, sess.Engine.OpenReadOnly, sess.ReadOptions(), read, readDatabaseOptions(func(waited time.Duration) error {
 		if waited >= 2*sess.ReadLockTimeout {
 			sess.noteWait("")
 		}
 		return sess.limitBusy(waited)
-	})
+	}))
 }
 
 // ReadWithin is like WithReadOnly, but prints nothing and waits at most wait for
@@ -41,7 +41,7 @@ func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) e
 func (sess *Session) ReadWithin(ctx context.Context, wait time.Duration, do func(s Store) error) error {
 	o := sess.Options()
 	o.ReadLockTimeout = wait
-	return sess.with(ctx, sess.Engine.OpenReadOnly, o, do, sess.limitBusy)
+	return sess.with(ctx, sess.Engine.OpenReadOnly, o, do, readDatabaseOptions(sess.limitBusy))
 }
 
 // limitBusy ends a read of a SQLite database that is locked exclusively. An

@@ -34,10 +34,10 @@ func (sess *Session) WithWait(ctx context.Context, do func(Store) error) error {
 		}
 		return s, err
 	}
-	err := sess.With(ctx, open, sess.Options(), func(s Store) error {
+	err := sess.with(ctx, open, sess.Options(), func(s Store) error {
 		sess.AwaitLock(ctx, s)
 		return do(s)
-	})
+	}, readDatabaseOptions(sess.noteBusy))
 	// A dial can notice the deadline before ctx does.
 	if deadline, ok := ctx.Deadline(); ok && errors.Is(err, queue.ErrUnavailable) && time.Until(deadline) <= 0 {
 		<-ctx.Done()
@@ -49,7 +49,12 @@ func (sess *Session) WithWait(ctx context.Context, do func(Store) error) error {
 // With opens the existing store, calls do and closes the store. openFile and o
 // apply to the file engine.
 func (sess *Session) With(ctx context.Context, openFile openFunc, o *holdfast.Options, do func(s Store) error) error {
-	return sess.with(ctx, openFile, o, do, sess.noteBusy)
+	return sess.with(ctx, openFile, o, do, databaseOptions(sess.noteBusy))
+}
+
+// WithSource is like WithReadOnly, but waits for locks as a writer does.
+func (sess *Session) WithSource(ctx context.Context, do func(s Store) error) error {
+	return sess.with(ctx, sess.Engine.OpenReadOnly, sess.Options(), do, readDatabaseOptions(sess.noteBusy))
 }
 
 // StoreOptions returns the options for opening a store of any engine for writing.
@@ -67,12 +72,12 @@ func (sess *Session) noteBusy(waited time.Duration) error {
 	return nil
 }
 
-// with is like With, and passes onBusy to the SQLite engine.
-func (sess *Session) with(ctx context.Context, openFile openFunc, o *holdfast.Options, do func(s Store) error, onBusy func(time.Duration) error) error {
+// with is like With, and passes database to the other engines.
+func (sess *Session) with(ctx context.Context, openFile openFunc, o *holdfast.Options, do func(s Store) error, database *storeurl.Options) error {
 	if sess.IsFile() {
 		return Use(ctx, openFile, sess.Dir, o, func(s FileStore) error { return do(s) })
 	}
-	return Use(ctx, storeurl.Open, sess.URL.Raw(), databaseOptions(onBusy), do)
+	return Use(ctx, storeurl.Open, sess.URL.Raw(), database, do)
 }
 
 // Use opens a store, calls do and closes the store.
