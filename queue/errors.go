@@ -120,6 +120,10 @@ var (
 	// ErrChildLost is returned by Reprocess for a parent whose required child was
 	// cancelled or purged, unless ReprocessOptions.WithoutChildren is set.
 	ErrChildLost = errors.New("a required child was cancelled or purged, or has expired")
+
+	// ErrDoubtful is returned for a ReprocessChange of a message that has
+	// Entry.Doubtful, unless ReprocessOptions.Doubtful is set.
+	ErrDoubtful = errors.New("the message was salvaged and may have been finished or replaced")
 )
 
 // Errors that any call can return.

@@ -60,6 +60,7 @@ type Entry struct {
 	FailedName string
 	Namespace  string
 	FailedAt   time.Time
+	Doubtful   bool // a salvage failed it: it may have been finished or replaced
 
 	// EndedAt is set on a finished message: one that is no longer live.
 	EndedAt time.Time

@@ -278,6 +278,10 @@ type ReprocessOptions struct {
 	// FromStart deletes the checkpoint, so that every step runs again. False: the
 	// message resumes.
 	FromStart bool
+
+	// Doubtful accepts a message that has Entry.Doubtful, whose work may then be
+	// done twice. False: such a message returns ErrDoubtful.
+	Doubtful bool
 }
 
 // ClearOptions configures Clear.

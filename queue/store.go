@@ -269,7 +269,8 @@ type Store interface {
 	// ErrDuplicate if another message holds its unique key.
 	//
 	// ref selects the message as in ShowFailed. A [ReprocessChange] selects it by
-	// failed name instead, and has options.
+	// failed name instead, and has options. Unlike Reprocess, that refuses a
+	// message with Entry.Doubtful by default, so use it to reprocess a whole listing.
 	Reprocess(ctx context.Context, ref Ref) error
 
 	// Purge removes a failed message, selected as in ShowFailed, or returns

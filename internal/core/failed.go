@@ -116,6 +116,9 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 		return inFlight(f.Queue, f.ID)
 	}
 	m := *f.Message.withoutNotAfter() // or reprocessing could only expire it
+	if m.meta().Doubtful && !o.Doubtful {
+		return doubtful(f.Queue, f.ID)
+	}
 	if n := m.meta().FailedChildren; n > 0 {
 		return childrenFailed(f.Queue, f.ID, n)
 	}
@@ -127,6 +130,9 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 	}
 	if m.meta().LostChild { // the caller has decided to go without it
 		m = *m.edited(func(x *Meta) { x.LostChild = false })
+	}
+	if m.meta().Doubtful {
+		m = *m.edited(func(x *Meta) { x.Doubtful = false })
 	}
 	m.Returned = reprocessed
 	m.Uncounted = m.Attempts

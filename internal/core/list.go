@@ -36,6 +36,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 	e.Children = x.Children
 	e.LiveChildren = x.LiveChildren
 	e.LostChild = x.LostChild
+	e.Doubtful = x.Doubtful
 	e.UncountedExpiries = x.UncountedExpiries
 	e.Progress = m.progress()
 	e.Cancelling = x.Cancelled

@@ -22,6 +22,9 @@ type Meta struct {
 	Awaited   bool              `json:"awaited,omitzero"`    // by WaitOutcome
 	Cancelled bool              `json:"cancelled,omitzero"`  // while it was leased
 
+	// Doubtful marks a failed message that a salvage could not prove unfinished.
+	Doubtful bool `json:"doubtful,omitzero"`
+
 	// NotAfter is the time from which no attempt may start. BootNotAfter is the
 	// same time on the boot clock of the enqueue, if the engine has one.
 	NotAfter     int64  `json:"not_after,omitzero"`

@@ -31,6 +31,7 @@ func Refusals() map[string]any {
 		"childrenLive":      childrenLive,
 		"childrenFailed":    childrenFailed,
 		"childLost":         childLost,
+		"doubtful":          doubtful,
 		"flowFailed":        flowFailed,
 		"queueFull":         queueFull,
 		"tooLate":           tooLate,
@@ -65,6 +66,10 @@ func childrenFailed(name, id string, n int) error {
 
 func childLost(name, id string) error {
 	return fmt.Errorf("%s/%s: %w", name, id, queue.ErrChildLost)
+}
+
+func doubtful(name, id string) error {
+	return fmt.Errorf("%s/%s: %w", name, id, queue.ErrDoubtful)
 }
 
 func flowFailed(root queue.Ref, namespace, failedName string) error {

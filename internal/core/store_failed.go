@@ -61,7 +61,7 @@ func (s *Client) Reprocess(ctx context.Context, ref queue.Ref) error {
 	if err != nil {
 		return err
 	}
-	o := queue.ReprocessOptions{Namespace: e.Namespace, Only: e.Failure()}
+	o := queue.ReprocessOptions{Namespace: e.Namespace, Only: e.Failure(), Doubtful: true}
 	_, err = s.change(ctx, queue.ReprocessChange{FailedName: e.FailedName, Options: o})
 	return err
 }

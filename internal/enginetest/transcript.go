@@ -33,7 +33,7 @@ var sentinels = []error{
 	queue.ErrInvalid, queue.ErrInvalidName, queue.ErrInvalidPayload, queue.ErrInvalidReceipt,
 	queue.ErrDuplicate, queue.ErrNotFound, queue.ErrLeased, queue.ErrLost, queue.ErrStale, queue.ErrGone,
 	queue.ErrFailedExists, queue.ErrNotFailed, queue.ErrInFlight, queue.ErrUncertain, queue.ErrNeedsOperator,
-	queue.ErrWaiting, queue.ErrTooLarge, queue.ErrFlowFailed, queue.ErrChildLost, queue.ErrQueueFull,
+	queue.ErrWaiting, queue.ErrTooLarge, queue.ErrFlowFailed, queue.ErrChildLost, queue.ErrDoubtful, queue.ErrQueueFull,
 }
 
 // engineFindings lists the findings that do not follow from a store's records.

@@ -56,6 +56,7 @@ var kinds = []struct {
 	{queue.ErrFailedExists, "failed_exists", http.StatusConflict},
 	{queue.ErrNotFailed, "not_failed", http.StatusNotFound},
 	{queue.ErrChildLost, "child_lost", http.StatusConflict},
+	{queue.ErrDoubtful, "doubtful", http.StatusConflict},
 	{queue.ErrInFlight, "in_flight", http.StatusConflict},
 
 	{queue.ErrNeedsOperator, "needs_operator", http.StatusServiceUnavailable},

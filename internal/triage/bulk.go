@@ -16,17 +16,18 @@ import (
 type Target struct {
 	Queue, ID, Namespace, FailedName string
 
-	// WithoutChildren is passed to Reprocess. Set it only for a message that the
-	// user has named.
-	WithoutChildren bool
+	// These are passed to Reprocess. Set them only for a message that the user
+	// has named.
+	WithoutChildren, AcceptDoubtful bool
 
 	FromStart bool // passed to Reprocess
 
-	failure queue.Failure
-	stage   int // higher for a parent than for its children
-	seq     uint64
-	parent  string // its generation
-	follows bool   // it was still failed when a descendant was about to be reprocessed
+	doubtful bool
+	failure  queue.Failure
+	stage    int // higher for a parent than for its children
+	seq      uint64
+	parent   string // its generation
+	follows  bool   // it was still failed when a descendant was about to be reprocessed
 }
 
 func (t Target) ref() queue.Ref {
@@ -59,7 +60,7 @@ func Targets(entries []queue.Entry) []Target {
 		}
 		targets[i] = Target{
 			Queue: e.Queue, ID: e.ID, Namespace: e.Namespace, FailedName: e.FailedName,
-			failure: e.Failure(), stage: stage, seq: e.Seq, parent: e.Parent.Generation,
+			failure: e.Failure(), stage: stage, seq: e.Seq, parent: e.Parent.Generation, doubtful: e.Doubtful,
 		}
 	}
 	return targets
@@ -79,7 +80,7 @@ func (a Action) Change(t Target) queue.Change {
 	if a == Purge {
 		return queue.PurgeChange{FailedName: t.FailedName, Options: queue.PurgeOptions{Namespace: t.Namespace, Only: t.failure}}
 	}
-	o := queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure, WithoutChildren: t.WithoutChildren, FromStart: t.FromStart}
+	o := queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure, WithoutChildren: t.WithoutChildren, FromStart: t.FromStart, Doubtful: t.AcceptDoubtful}
 	return queue.ReprocessChange{FailedName: t.FailedName, Options: o}
 }
 
@@ -91,6 +92,15 @@ var refusals = []error{queue.ErrNotFailed, queue.ErrInFlight, queue.ErrWaiting, 
 // running worker gets the messages of a key in order. Step reports each target that
 // is done (with nil) or refused. It returns the others, also with an error.
 func (a Action) Step(ctx context.Context, s queue.Store, targets []Target, report func(Target, error)) ([]Target, error) {
+	if a == Reprocess { // the store would refuse these too, but one per call
+		targets = slices.DeleteFunc(targets, func(t Target) bool {
+			refused := t.doubtful && !t.AcceptDoubtful
+			if refused {
+				report(t, queue.ErrDoubtful)
+			}
+			return refused
+		})
+	}
 	slices.SortStableFunc(targets, func(a, b Target) int { return cmp.Or(a.stage-b.stage, cmp.Compare(a.seq, b.seq)) })
 	later := max(0, len(targets)-batchSize)
 	if a == Reprocess {

@@ -92,11 +92,13 @@ function tx.reprocess(name, o)
   if s.Claimed then refuse('inFlight', f.Queue, f.ID) end
   local m = copyMessage(tx.withoutNotAfter(f.Message))
   local x = meta(m)
+  if x.Doubtful and not o.Doubtful then refuse('doubtful', f.Queue, f.ID) end
   if (x.FailedChildren or 0) > 0 then refuse('childrenFailed', f.Queue, f.ID, x.FailedChildren) end
   if x.LostChild and not o.WithoutChildren then refuse('childLost', f.Queue, f.ID) end
   local owner = q:uniqueOwner(x.Unique)
   if owner and owner.Generation ~= m.Generation then refuse('uniqueHeld', f.Queue, owner.ID) end
   if x.LostChild then m = edited(m, {LostChild = false}) end
+  if x.Doubtful then m = edited(m, {Doubtful = false}) end
   m.Returned, m.Uncounted, m.Expiries = 'reprocessed', m.Attempts, 0
   if x.Checkpoint then m = edited(m, {UncountedExpiries = 0}) end
   if x.Checkpoint and o.FromStart then

@@ -11,7 +11,7 @@ function tx.entry(name, id, m)
     e.Kind, e.Headers, e.Priority, e.Cancelling = x.Kind, x.Headers, x.Priority, x.Cancelled
     e.NotAfter = x.NotAfter
     e.Parent, e.Children, e.LiveChildren, e.LostChild = x.Parent, x.Children, x.LiveChildren, x.LostChild
-    e.UncountedExpiries = x.UncountedExpiries
+    e.UncountedExpiries, e.Doubtful = x.UncountedExpiries, x.Doubtful
   end
   if leased(m) then
     e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence

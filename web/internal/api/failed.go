@@ -79,6 +79,7 @@ func reprocess(ctx context.Context, s *Server, in reprocessIn) (nothing, error) 
 		return nothing{}, err
 	}
 	target.WithoutChildren = in.WithoutChildren
+	target.AcceptDoubtful = true
 	target.FromStart = in.FromStart
 	_, err = uncertain.Apply(ctx, s.Store, triage.Reprocess.Change(target))
 	return nothing{}, err

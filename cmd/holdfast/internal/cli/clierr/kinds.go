@@ -139,6 +139,7 @@ var Kinds = []Kind{
 	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name} --namespace {namespace} {store}"},
 	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls --namespace {namespace} {store}"},
 	{queue.ErrChildLost, "child_lost", ExitRefused, "holdfast reprocess {name} --namespace {namespace} --without-children {store}"},
+	{queue.ErrDoubtful, "doubtful", ExitRefused, "holdfast reprocess {name} --namespace {namespace} {store}"},
 	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} {store}"},
 
 	// Errors from v1. The codes follow the npm package where it has one.

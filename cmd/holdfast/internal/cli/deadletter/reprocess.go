@@ -35,7 +35,8 @@ claimed and is not finished. In a flow, a parent that failed because of its
 children returns with the last of them. If a required child was cancelled or
 purged, the parent stays failed until you name it with --without-children.
 
-A message resumes from its checkpoint, unless you give --from-start.
+A message resumes from its checkpoint, unless you give --from-start. A filter
+and --all skip the messages that "holdfast salvage" has marked as doubtful.
 
 ` + selectionHelp,
 		Example: `  holdfast reprocess mail welcome-ann
@@ -147,6 +148,7 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 	targets := triage.Targets(entries)
 	for i := range targets {
 		targets[i].WithoutChildren = b.withoutChildren
+		targets[i].AcceptDoubtful = true
 	}
 	return b.apply(ctx, s, targets)
 }
@@ -158,12 +160,15 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Targ
 	done := 0
 	gone := 0
 	parents := 0
+	doubtful := 0
 	total := len(targets)
 	for len(targets) > 0 && err == nil {
 		targets, err = b.action.Step(ctx, s, targets, func(t triage.Target, refusal error) {
 			switch {
 			case errors.Is(refusal, queue.ErrNotFailed):
 				gone++
+			case errors.Is(refusal, queue.ErrDoubtful):
+				doubtful++
 			case refusal != nil:
 				if errors.Is(refusal, queue.ErrChildLost) {
 					parents++
@@ -177,6 +182,9 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Targ
 	}
 	if parents > 0 && total > 1 {
 		b.sess.Note("child_lost", "skipped %s whose required child was cancelled or purged", display.Plural(int64(parents), "parent"))
+	}
+	if doubtful > 0 {
+		b.sess.Note("doubtful", "skipped %s that may have been finished or replaced; to reprocess one, give its ID", display.Plural(int64(doubtful), "salvaged message"))
 	}
 	if gone > 0 {
 		b.sess.Report(clierr.Wrapf(queue.ErrNotFailed, "skipped %s that someone else reprocessed or purged first", display.Plural(int64(gone), "message")))

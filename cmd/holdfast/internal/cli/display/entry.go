@@ -103,6 +103,9 @@ func OptionalFields(e queue.Entry) [][2]string {
 		}
 		fields = append(fields, [2]string{"children", text})
 	}
+	if e.Doubtful {
+		fields = append(fields, [2]string{"doubtful", queue.ErrDoubtful.Error()})
+	}
 	if e.LostChild {
 		fields = append(fields, [2]string{"lost child", queue.ErrChildLost.Error()})
 	}
