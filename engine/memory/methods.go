@@ -334,7 +334,8 @@ func (s *Store) Configure(ctx context.Context, queueName string, settings queue.
 // ErrDuplicate if another message holds its unique key.
 //
 // ref selects the message as in ShowFailed. A [queue.ReprocessChange] selects it by
-// failed name instead, and has options.
+// failed name instead, and has options. Unlike Reprocess, that refuses a
+// message with Entry.Doubtful by default, so use it to reprocess a whole listing.
 func (s *Store) Reprocess(ctx context.Context, ref queue.Ref) error {
 	return s.operations.Reprocess(ctx, ref)
 }
