@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -16,13 +15,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -156,16 +155,9 @@ func TestKilledAtEachStep(t *testing.T) {
 	}
 }
 
-var seedFlag = flag.Int64("import.seed", 0, "seed for the kill times of TestKilledAtRandomMoments")
-
 // An import finishes although it is repeatedly killed at random moments.
 func TestKilledAtRandomMoments(t *testing.T) {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = time.Now().UnixNano()
-	}
-	rng := rand.New(rand.NewPCG(uint64(seed), 0))
-	t.Logf("seed %d", seed)
+	rng := rand.New(rand.NewPCG(testrun.Seed(t), 0))
 	ctx := context.Background()
 	for range 6 {
 		s := newFixture(t, t.TempDir())

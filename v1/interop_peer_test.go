@@ -5,7 +5,6 @@ package holdfast
 import (
 	"bufio"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -16,22 +15,17 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // interopEnv names the directory whose node_modules holds the npm package and, if it
 // is there, its own Node.
 const interopEnv = "HOLDFAST_FS_SAFE"
 
-var interopSeed = flag.Uint64("interop.seed", 0, "seed of the random interop tests; 0: a new one")
-
 // interopRandom returns a random source and logs its seed.
 func interopRandom(t *testing.T) *rand.Rand {
-	seed := *interopSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("replay with -interop.seed=%d", seed)
-	return rand.New(rand.NewPCG(seed, 0))
+	return rand.New(rand.NewPCG(testrun.Seed(t), 0))
 }
 
 // An interopPeer is a Node process that drives the npm package: testdata/interop/peer.mjs.

@@ -18,13 +18,11 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
-var (
-	killRounds = flag.Int("kill.rounds", 6, "how often TestKillAtRandom kills a process, by each route")
-	killSeed   = flag.Uint64("kill.seed", 0, "seed of TestKillAtRandom; 0: a new one")
-)
+var killRounds = flag.Int("kill.rounds", 6, "how often TestKillAtRandom kills a process, by each route")
 
 func init() { roles["work until killed"] = workUntilKilled }
 
@@ -164,12 +162,7 @@ func workUntilKilled(args []string) error {
 // unfinished ones atomically or not at all. Rounds alternate routes.
 func TestKillAtRandom(t *testing.T) {
 	t.Parallel()
-	seed := *killSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("replay with -run '^%s$' -kill.seed=%d", t.Name(), seed)
-	rng := rand.New(rand.NewPCG(seed, 0))
+	rng := rand.New(rand.NewPCG(testrun.Seed(t), 0))
 	p := realPlace(t)
 	may := map[string]*crashOracle{}
 	for _, id := range killIDs {

@@ -61,7 +61,7 @@ func TestExampleProgramSurvivesKills(t *testing.T) {
 		kills = 200
 	}
 	ctx, dir := t.Context(), filepath.Join(t.TempDir(), "store")
-	rng := rand.New(rand.NewPCG(storetest.NewSeed(t), 0))
+	rng := rand.New(rand.NewPCG(testrun.Seed(t), 0))
 	store, err := holdfast.Create(ctx, dir, nil) // this handle never recovers
 	check(t, err)
 	defer store.Close()

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -23,9 +24,7 @@ func TestManyMessages(t *testing.T) {
 		if _, err := q.EnqueueBatch(context.Background(), values, queue.EnqueueOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		seed := rand.Uint64()
-		t.Logf("seed %d", seed)
-		draw := rand.New(rand.NewPCG(seed, 0))
+		draw := rand.New(rand.NewPCG(testrun.Seed(t), 0))
 		done := map[int]int{}
 		h := func(ctx context.Context, m *queue.Received[int]) error {
 			var roll int

@@ -3,9 +3,7 @@ package memory_test
 import (
 	"cmp"
 	"context"
-	"flag"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -20,17 +18,15 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var drainSeed = flag.Uint64("drain.seed", 0, "first seed of TestDrain; 0: random")
-
 // After any history, workers can finish every message, and nothing stays behind.
 func TestDrain(t *testing.T) {
-	seed, runs := cmp.Or(*drainSeed, rand.Uint64()&^1), 3
+	seed, runs := testrun.Seed(t)&^1, 3
 	if testrun.Exhaustive() {
 		runs = 200
 	}
 	for range runs {
 		if err := checkDrain(t.Context(), seed, func(s queue.Store) queue.Store { return s }); err != nil {
-			t.Fatalf("-drain.seed=%d: %v", seed, err)
+			t.Fatalf("seed %d: %v", seed, err)
 		}
 		seed += 2 // odd seeds make backlogs, which are slow to check at every step
 	}

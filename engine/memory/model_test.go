@@ -1,24 +1,19 @@
 package memory
 
 import (
-	"cmp"
 	"flag"
-	"math/rand/v2"
 	"testing"
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 )
 
-var (
-	modelSeed = flag.Uint64("model.seed", 0, "first seed of TestModel; 0: random")
-	modelRuns = flag.Uint64("model.runs", 7, "number of sequences that TestModel checks")
-)
+var modelRuns = flag.Uint64("model.runs", 7, "number of sequences that TestModel checks")
 
 func TestModel(t *testing.T) {
-	first := cmp.Or(*modelSeed, rand.Uint64())
-	t.Logf("replay with -model.seed=%d", first)
+	first := testrun.Seed(t)
 	for run := range *modelRuns {
 		clock := history.NewClock()
 		s := New(&Options{Now: clock.Now})

@@ -1,10 +1,7 @@
 package sqlite
 
 import (
-	"cmp"
-	"flag"
 	"hash/crc32"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -33,18 +30,10 @@ func openEngine(t *testing.T) conformance.Engine {
 	return conformance.Engine{Store: s, Now: clock.Now, Advance: func(d time.Duration) { clock.Advance(d) }, Parked: s.parked}
 }
 
-var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0: random")
-
-func newSeed(t *testing.T) uint64 {
-	seed := cmp.Or(*seedFlag, rand.Uint64())
-	t.Logf("replay with -seed=%d", seed)
-	return seed
-}
-
 // In the conformance suite the writer finds most records in its cache. Here it
 // has to read them back from SQL for every call.
 func TestModelWithoutCache(t *testing.T) {
-	seed := newSeed(t)
+	seed := testrun.Seed(t)
 	for run := range depth(2, 100) {
 		clock := history.NewClock()
 		s := newStore(t, &Options{Now: clock.Now})

@@ -9,7 +9,6 @@
 package enginetest
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -25,10 +24,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var (
-	seedFlag = flag.Uint64("engine.seed", 0, "first seed of the random engine tests; 0: random")
-	runsFlag = flag.Uint64("engine.runs", 0, "number of seeds for each random engine test; 0: a sample")
-)
+var runsFlag = flag.Uint64("engine.runs", 0, "number of seeds for each random engine test; 0: a sample")
 
 // Open returns two handles on a new, empty store that reads clock. It verifies
 // and closes the store in t's cleanup. It may choose its options by seed.
@@ -56,17 +52,19 @@ const (
 func Differential(t *testing.T, open Open) { forSeeds(t, 2, open, differential) }
 
 func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open, uint64) error) {
-	first := cmp.Or(*seedFlag, rand.Uint64())
+	first := testrun.Seed(t)
 	switch {
+	case *runsFlag != 0:
+		runs = *runsFlag
 	case testrun.Exhaustive():
 		runs *= 50
 	case testing.Short() || testrun.RaceDetector():
 		runs = runs / 2
-		first = cmp.Or(*seedFlag, first&^1)
+		first += first % 2 // skip the large backlogs
 	}
-	for i := uint64(0); i < cmp.Or(*runsFlag, runs) && !t.Failed(); i++ {
+	for i := uint64(0); i < runs && !t.Failed(); i++ {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			t.Logf("replay with -engine.seed=%d -engine.runs=1", first+i)
+			t.Logf("replay with -seed=%d -engine.runs=1", first+i)
 			if err := check(t, open, first+i); err != nil {
 				t.Error(err)
 			}

@@ -19,7 +19,6 @@ import (
 var (
 	onF2FS = flag.Bool("f2fs", false, "test f2fs instead of ext4, xfs and btrfs; see .ci/guest")
 	full   = flag.Bool("full", false, "run the long workload instead of a sample")
-	seed   = flag.Uint64("seed", 1, "seed for sampling cuts and surviving writes")
 )
 
 func TestMain(m *testing.M) {
@@ -164,11 +163,11 @@ func cutWorkload(t *testing.T, k mount.Kind, open func(*testing.T, string) engin
 }
 
 func cutPower(t *testing.T, k mount.Kind, open func(*testing.T, string) engine, ops []op, perStep int) map[string]*result {
-	h := &harness{t: t, open: open, rng: rand.New(rand.NewPCG(*seed, 0)), perStep: perStep}
+	h := &harness{t: t, open: open, rng: rand.New(rand.NewPCG(testrun.Seed(t), 0)), perStep: perStep}
 	h.run(k, ops)
 	for _, phase := range phases {
 		if r := h.results[phase]; r.cuts > 0 {
-			t.Logf("%-11s %4d cuts %4d lost %4d damaged (-seed=%d)", phase, r.cuts, len(r.lost), len(r.damaged), *seed)
+			t.Logf("%-11s %4d cuts %4d lost %4d damaged", phase, r.cuts, len(r.lost), len(r.damaged))
 		}
 	}
 	return h.results

@@ -1,9 +1,7 @@
 package index
 
 import (
-	"cmp"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"io/fs"
@@ -179,11 +177,8 @@ func (m *mirror) compare() {
 	}
 }
 
-var seedFlag = flag.Uint64("index.seed", 0, "first seed of TestMatchesSortedMap; 0: random")
-
 func TestMatchesSortedMap(t *testing.T) {
-	first := cmp.Or(*seedFlag, rand.Uint64())
-	t.Logf("replay with -index.seed=%d", first)
+	first := testrun.Seed(t)
 	runs := uint64(20)
 	if testrun.Exhaustive() {
 		runs = 500

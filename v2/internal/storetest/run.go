@@ -5,8 +5,6 @@ package storetest
 import (
 	"crypto/sha256"
 	"encoding/json"
-	"flag"
-	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -24,18 +22,6 @@ func SkipUnderRace(t testing.TB) {
 	if testrun.RaceDetector() {
 		t.Skip("single goroutine: runs without the race detector")
 	}
-}
-
-var seedFlag = flag.Uint64("store.seed", 0, "seed of the random runs on the real filesystem; 0: a new one")
-
-// NewSeed returns a seed and logs how to replay it.
-func NewSeed(t *testing.T) uint64 {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("replay with -run '^%s$' -store.seed=%d", t.Name(), seed)
-	return seed
 }
 
 // Until spins until cond is true.

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -122,7 +123,7 @@ func (d Driver) Kill(t *testing.T, meddle func(path string) []string) {
 	ctx := t.Context()
 	path := newPath(t)
 	// The seed cannot replay the scheduling of processes, so it is not printed.
-	rng := mathrand.New(mathrand.NewPCG(mathrand.Uint64(), 0))
+	rng := mathrand.New(mathrand.NewPCG(testrun.Seed(t), 0))
 	db := d.openDB(t, path)
 	must(t, errOf(db.Exec(createOrders+"; PRAGMA journal_mode = WAL")))
 	must(t, db.Close())

@@ -263,7 +263,7 @@ func (c *chaos) stepClock() {
 
 func TestChaos(t *testing.T) {
 	t.Parallel()
-	seed := storetest.NewSeed(t)
+	seed := testrun.Seed(t)
 	dir := t.TempDir()
 	c := &chaos{
 		t: t, rng: rand.New(rand.NewPCG(seed, 1)), clock: steppedClock{file: filepath.Join(dir, "clock")}, counts: map[string]int{},

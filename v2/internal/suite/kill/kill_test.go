@@ -124,7 +124,7 @@ func note(name, what string, v any) {
 // others atomically or not at all. The next process reaps the dead one's leases.
 func TestKillAtRandom(t *testing.T) {
 	t.Parallel()
-	seed := storetest.NewSeed(t)
+	seed := testrun.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	s, dir := storetest.New(t, nil)
 	names := []string{"a", "b"}

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/linearize"
 	holdfast "example.com/holdfast/v2"
@@ -146,7 +147,7 @@ func (p *linProcess) end(t testing.TB) {
 // reaped after their holder dies, and not while it is merely suspended.
 func TestLinearizableProcesses(t *testing.T) {
 	t.Parallel()
-	seed := storetest.NewSeed(t)
+	seed := testrun.Seed(t)
 	rounds := *linRounds
 	var calls, unknown int
 	for round := range uint64(rounds) {

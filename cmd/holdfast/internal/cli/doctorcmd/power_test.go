@@ -32,9 +32,7 @@ func TestPowerTestKilled(t *testing.T) {
 	if testrun.Exhaustive() && !testrun.RaceDetector() {
 		rounds = 5
 	}
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	r := rand.New(rand.NewPCG(seed, 0))
+	r := rand.New(rand.NewPCG(testrun.Seed(t), 0))
 	for range rounds {
 		s := &clitest.Runner{T: t, Dir: t.TempDir()}
 		cmd := clitest.Command(s.Dir, "doctor", "--power-test", "prepare", "--seed", fmt.Sprint(r.Uint32()))
