@@ -101,7 +101,14 @@ func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 		return tx.Tables.Scan("", "~", func(key string, record any) bool {
 			switch r := record.(type) {
 			case core.OutcomeNote:
-				add(key, core.EditMessages(r, portableContents))
+				retained := core.EditMessages(r, portableContents).(core.OutcomeNote).Message
+				r.Message = nil
+				add(key, r)
+				add(key+" retains", retained)
+				for m := range core.Refs(key, record) {
+					add(key+" retains", withoutLocation(m.Meta))
+				}
+				return true
 			case core.Note, core.Periodic, core.Group:
 				add(key, r)
 			case core.Queue:
@@ -119,6 +126,12 @@ func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
 	slices.Sort(lines)
 	return lines, err
 }
+
+var historyLine = regexp.MustCompile(`(?m)^note \S+ (history:|\S+ retains ).*\n`)
+
+// WithoutHistory removes from a dump what a commit on a full disk leaves out:
+// attempts and the contents of finished messages.
+func WithoutHistory(dump string) string { return historyLine.ReplaceAllString(dump, "") }
 
 // withoutLocation omits where the checkpoint is stored, which differs between runs.
 func withoutLocation(x *core.Meta) *core.Meta {

@@ -69,6 +69,7 @@ func (c Scenario) Run(fs fsguard.FS, j *explore.Journal) {
 		return
 	}
 	defer s.Close()
+	defer noteFullDisk(fs, j)
 	r := Receipts{}
 	if !c.Cold && !r.Load(s) {
 		return
@@ -125,6 +126,16 @@ func (c Scenario) Run(fs fsguard.FS, j *explore.Journal) {
 
 // wrongKey is the journal key of results that are incorrect for any disk state.
 const wrongKey = "wrong"
+
+// fullKey is the journal key that says that the run met a full disk.
+const fullKey = "full"
+
+func noteFullDisk(fs fsguard.FS, j *explore.Journal) {
+	w, ok := fs.(*faultfs.Wrapper)
+	if ok && slices.ContainsFunc(w.Events(), func(e faultfs.Event) bool { return disk.IsFull(e.Err) }) {
+		j.Ack(fullKey, nil)
+	}
+}
 
 // wrapsCause reports whether err wraps ErrStaleLock or the errno of a failed
 // operation.
@@ -249,7 +260,10 @@ func (c Scenario) Check(fs fsguard.FS, j *explore.Journal, dumps []string) error
 		return fmt.Errorf("dump: %w", err)
 	}
 	want := storetest.Allowed(j, len(dumps)-1)
-	at := slices.IndexFunc(want, func(i int) bool { return dumps[i] == got })
+	_, full := j.Last(fullKey)
+	at := slices.IndexFunc(want, func(i int) bool {
+		return dumps[i] == got || full && storetest.WithoutHistory(dumps[i]) == storetest.WithoutHistory(got)
+	})
 	if at < 0 {
 		var b strings.Builder
 		for _, i := range want {
