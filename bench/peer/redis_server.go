@@ -7,10 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -60,14 +62,27 @@ type redisServer struct {
 
 // connectRedis connects to the server in dir's parent, starting it if needed.
 func connectRedis(ctx context.Context, dir string) (*redisServer, error) {
-	socket := filepath.Join(filepath.Dir(dir), "redis.sock")
+	return dialRedis(ctx, filepath.Dir(dir), nil, nil)
+}
+
+// StartRedis starts the server for the peers whose directories are in parent.
+// wrapper is a command that runs it, and settings are further arguments.
+func StartRedis(ctx context.Context, parent string, wrapper, settings []string) (io.Closer, error) {
+	if errNoRedis != nil {
+		return nil, errNoRedis
+	}
+	return dialRedis(ctx, parent, wrapper, settings)
+}
+
+func dialRedis(ctx context.Context, parent string, wrapper, settings []string) (*redisServer, error) {
+	socket := filepath.Join(parent, "redis.sock")
 	// Disable retries, which could duplicate a message.
 	s := &redisServer{c: redis.NewClient(&redis.Options{
 		Network: "unix", Addr: socket, PoolSize: poolSize, MaxRetries: -1, ReadTimeout: time.Minute,
 	})}
 	var err error
 	if !listening(socket) {
-		err = s.start(ctx, socket)
+		err = s.start(ctx, socket, wrapper, settings)
 	}
 	if err == nil {
 		err = s.readSettings(ctx)
@@ -84,7 +99,7 @@ func listening(socket string) bool {
 }
 
 // start starts a server and waits until it has loaded its data.
-func (s *redisServer) start(ctx context.Context, socket string) error {
+func (s *redisServer) start(ctx context.Context, socket string, wrapper, settings []string) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -98,7 +113,8 @@ func (s *redisServer) start(ctx context.Context, socket string) error {
 	for name, value := range redisSettings {
 		args = append(args, "--"+name, value)
 	}
-	cmd := exec.Command(redisBinary, args...)
+	args = slices.Concat(wrapper, []string{redisBinary}, args, settings)
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield the server from Ctrl-C
 	if err := cmd.Start(); err != nil {

@@ -55,6 +55,17 @@ func (f *fixture) is(err, want error) {
 
 func TestConformance(t *testing.T) { conformance.Run(t, engineOn(startServer(t))) }
 
+func TestWithoutFunctions(t *testing.T) {
+	server := startServer(t)
+	server.Must(t, "ACL", "SETUSER", "default", "-fcall")
+	f, ctx := newFixture(t, server), t.Context()
+	f.update(put("q", "a"))
+	claimed, err := f.Claim(ctx, "q", queue.ClaimOptions{Max: 1})
+	f.is(err, nil)
+	f.is(f.Ack(ctx, claimed.Deliveries[0].Receipt), nil)
+	f.is(errOf(f.Show(ctx, "q", "a")), queue.ErrNotFound)
+}
+
 func TestWorker(t *testing.T) { workertest.Run(t, engineOn(startServer(t))) }
 
 func engineOn(server *redistest.Server) func(*testing.T) conformance.Engine {

@@ -36,7 +36,7 @@ func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed
 	if err != nil || !ours {
 		return false, fmt.Errorf("commit %q is not from this store: %w", u.Commit, queue.ErrInvalid)
 	}
-	reply, committed, err := s.r.conn.Resolve(ctx, s.r.newCall(script(""), ""), token)
+	reply, committed, err := s.r.conn.Resolve(ctx, s.r.newCall(""), token)
 	if err != nil {
 		return false, err
 	}

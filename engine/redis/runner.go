@@ -83,19 +83,19 @@ func (r *runner) Run(ctx context.Context, op *core.Op) error {
 }
 
 // newCall returns a call without operations. lua/store.lua lists the arguments.
-func (r *runner) newCall(script *conn.Script, random string) conn.Call {
+func (r *runner) newCall(random string) conn.Call {
 	var clock []byte
 	if r.clock != nil {
 		micros := max(0, r.clock().UnixMicro())
 		clock = msgp.AppendInt64(msgp.AppendInt64(nil, micros/1000), micros%1000)
 	}
-	return conn.Call{Script: script, Keys: r.keys, Args: []string{r.id, random, string(clock)}}
+	return conn.Call{Script: script(), Keys: r.keys, Args: []string{r.id, random, string(clock)}}
 }
 
 // read runs a call that changes nothing. With confirm, it returns when the
 // required replicas have what it read.
 func (r *runner) read(ctx context.Context, c core.Call, confirm bool) error {
-	call := r.newCall(script(c.Name), "")
+	call := r.newCall("")
 	call.Args = append(call.Args, encodeCall(c))
 	call.Confirm = confirm
 	results, payloads, err := splitReply(r.conn.Read(ctx, call))
@@ -133,7 +133,7 @@ func (r *runner) Serve(batch []*request) {
 
 // serve runs one script and returns the requests that are left.
 func (r *runner) serve(batch []*request) (rest []*request) {
-	call := r.newCall(scriptFor(batch), rand.Text())
+	call := r.newCall(rand.Text())
 	call.AllowOOM = !slices.ContainsFunc(batch, (*request).needsMemory)
 	call.Poll = !slices.ContainsFunc(batch, (*request).needsConfirmation)
 	for _, req := range batch {

@@ -60,8 +60,9 @@ func TestDeniedBatchIsNotSplit(t *testing.T) {
 
 func TestMergedCallsHaveSeparateWorkLimits(t *testing.T) {
 	f, ctx := newFixture(t, startServer(t)), t.Context()
-	source := strings.Replace(link(everything), "local MAX_WORK = ", "local MAX_WORK = 50 -- ", 1)
-	call := f.r.newCall(conn.NewScript(source), "random")
+	source := strings.Replace(luaSource(), "local MAX_WORK = ", "local MAX_WORK = 50 -- ", 1)
+	call := f.r.newCall("random")
+	call.Script = conn.NewLibrary(source)
 	var all []queue.Change
 	for i := range 30 {
 		call.Args = append(call.Args, updateRequest(ctx, put("small", fmt.Sprint(i))).encoded)

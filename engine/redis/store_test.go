@@ -395,7 +395,6 @@ func TestResolveFillsInResults(t *testing.T) {
 	s, err := Open(ctx, strings.NewReplacer(f.server.Addr, proxy.Addr, "timeout=2m", "timeout=2s").Replace(f.url), nil)
 	f.is(err, nil)
 	defer s.Close()
-	f.update(queue.ClaimChange{Queue: "empty"}) // loads the script, so that the lost reply is not NOSCRIPT
 	proxy.CutReply()
 	proxy.Refuse(true)
 	_, err = s.Claim(ctx, "q", queue.ClaimOptions{Max: 2})

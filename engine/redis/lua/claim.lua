@@ -100,7 +100,6 @@ function Queue:deliver(id, s, o, out)
   if m.Lease then tx.announce('!', self.name) end
   local payload, checkpoint, part, damage = tx.contents(m)
   if damage then
-    needRest()
     m.LastError = 'damaged ' .. part .. ': ' .. damage
     self:count('Damaged')
     out.Damaged[#out.Damaged + 1] = {Queue = self.name, ID = id, FailedName = self:giveUp(id, s, m), Reason = damage}

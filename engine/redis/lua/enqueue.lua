@@ -7,7 +7,6 @@ function tx.enqueue(name, message, flow)
   local q, id, x, owner = tx.writable(name), message.ID, nil, nil
   if flow or message.Kind or message.Headers or message.Priority or message.Retention or message.Unique
     or message.Group or message.NotAfter or message.TTL then
-    needRest()
     x = tx.newMeta(message, flow or {})
   end
   if q.Extended then

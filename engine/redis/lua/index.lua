@@ -2,7 +2,7 @@
 -- part of it with one prefix, seen together with the buffered writes. A member
 -- is the rest of the key, a tab and an ID.
 
-local INDEX = KEYS[2]
+local INDEX -- its key
 local LAST = '\255' -- sorts after every member
 
 -- less compares bytes. Lua's < follows the server's locale.
@@ -26,7 +26,7 @@ end
 
 local Index = {}
 Index.__index = Index
-local indexes = {}
+local indexes -- by prefix
 
 -- A stored member never leaves removed. If it comes back it is in added too, so
 -- a scan needs to skip it only once. The list part holds the additions in order.

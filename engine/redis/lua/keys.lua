@@ -4,7 +4,7 @@ local RANK_LEASED, RANK_QUEUED, RANK_ABSENT = '0 ', '1 ', '2 '
 local NEVER = 'z' -- sorts after every number
 
 -- number encodes n so that byte order is numeric order: a7, b42, c100.
-local numbers = {}
+local numbers
 local function number(n)
   local text = numbers[n]
   if not text then

@@ -1,9 +1,5 @@
 -- A Meta, a Note and Settings are stored as maps. A zero field is normally nil.
 
--- This file starts defineRest, which like any function may use only 60 outer
--- locals. So it has its own copies of these.
-local min, max, byte, find, sub = math.min, math.max, string.byte, string.find, string.sub
-
 local MAX_PRIORITY = 1000
 
 local function meta(m)

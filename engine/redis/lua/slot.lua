@@ -7,7 +7,6 @@ function tx.queue(name)
     local record = get(queueRecord, 'queue ' .. name)
     q = setmetatable(decodeQueue(record or EMPTY_QUEUE), Queue)
     q.name, q.stored = name, record
-    if q.Extended then needRest() end
   end
   tx.queues[name] = q
   return q

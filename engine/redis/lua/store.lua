@@ -1,4 +1,4 @@
--- The entry point. ARGV holds the expected store ID (empty when opening), random
+-- The entry point. The arguments are the expected store ID (empty when opening), random
 -- text (empty for a read), a test's clock (normally empty), and
 -- then the operations.
 --
@@ -8,19 +8,13 @@
 
 local FIRST_OPERATION = 4
 
-tx.storeID, tx.random = ARGV[1], ARGV[2]
-tx.now, tx.micros = now, 999 -- now is rounded down, and no delay may end early
-if ARGV[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(ARGV[3]) end
-tx.events, tx.payloads, tx.payloadNames = {}, {}, {}
-
-local writing = tx.random ~= ''
+local inherit = {__index = tx}
 
 local function dispatch(name, ...)
   if name == 'ticked' then -- core.Op.Ticked; the operation follows
     tx.ticked = true
     return dispatch(...)
   end
-  if not calls[name] then needRest() end
   if name == 'create' then return calls[name](...) end
   if not tx.header then tx.begin() end
   if tx.header.Marker and name ~= 'open' and name ~= 'exportRecords' and name ~= 'importRecords' then refuse('copying') end
@@ -40,7 +34,7 @@ function tx.update(request)
     tx.rollback(mark)
     tx.queues = nil
     for i = #tx.payloads, payloads + 1, -1 do tx.payloads[i], tx.payloadNames[i] = nil, nil end
-  elseif writing then
+  elseif tx.writing then
     for _, q in pairs(tx.queues) do q:save() end
   end
   work = work + (#request + tx.bytes) / 1024
@@ -48,12 +42,12 @@ function tx.update(request)
 end
 
 local function run()
-  local results = {}
-  for i = FIRST_OPERATION, #ARGV do
-    results[#results + 1] = tx.update(ARGV[i])
+  local args, results = tx.args, {}
+  for i = FIRST_OPERATION, #args do
+    results[#results + 1] = tx.update(args[i])
     if work > STEP_WORK then break end -- the client sends the rest again
   end
-  local changed = writing and undoTop > 0
+  local changed = tx.writing and undoTop > 0
   if changed then
     local events = {}
     for name, event in pairs(tx.events) do events[#events + 1] = event .. name end
@@ -72,4 +66,20 @@ local function attach(reply, replayed)
   return {reply[1], tx.payloads}
 end
 
-return once(run, attach)
+return function(keys, args)
+  RECORDS, INDEX, PAYLOADS = keys[1], keys[2], keys[3]
+  tx = setmetatable({
+    args = args, storeID = args[1], random = args[2], writing = args[2] ~= '',
+    now = now, micros = 999, -- now is rounded down, and no delay may end early
+    events = {}, payloads = {}, payloadNames = {},
+  }, inherit)
+  if args[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(args[3]) end
+  work, undo, undoTop = 0, newList(60), 0
+  indexes, numbers, stored, written, kinds, newPayloads = {}, {}, {}, {}, {}, {}
+
+  local reply = once(run, attach)
+
+  -- A large run must not hold its memory until the next one.
+  tx, undo, indexes, numbers, stored, written, kinds, newPayloads = nil, nil, nil, nil, nil, nil, nil, nil
+  return reply
+end

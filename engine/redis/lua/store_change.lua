@@ -24,9 +24,7 @@ function calls.Flow(c)
 end
 
 function calls.apply(change)
-  local name = change[1]
-  if name ~= 'EnqueueChange' and name ~= 'ClaimChange' and name ~= 'AckChange' then needRest() end
-  return calls[name](change[2]) or false
+  return calls[change[1]](change[2]) or false
 end
 
 function calls.update(changes)

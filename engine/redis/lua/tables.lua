@@ -1,11 +1,11 @@
 -- Records and payloads, and the commit. doc.go describes the three keys.
 
-local RECORDS, PAYLOADS = KEYS[1], KEYS[3]
+local RECORDS, PAYLOADS -- their keys
 local FORMAT = 'holdfast 4'
 
 -- In these tables, false means that there is no value.
-local stored, written, kinds = {}, {}, {} -- records by key
-local newPayloads = {} -- by name
+local stored, written, kinds -- records by key
+local newPayloads -- by name
 
 local function decodeWith(kind, data)
   return kind.decode(cmsgpack.unpack(data))

@@ -1,9 +1,9 @@
--- The files of this directory are joined into scripts by script.go. They
+-- The files of this directory are joined into one script by script.go. They
 -- follow the files and function names of internal/core, which explains the
 -- rules. Capitalized fields are those of the Go types (see codec.go).
 --
--- A script leaves out the functions that it never names, so call only those in
--- the table calls by a computed name. Quote strings with single quotes.
+-- As a function library, these files run once and serve many runs and stores. So
+-- keep the state of a run in tx, or in a variable that store.lua resets.
 --
 -- One run of the script is one transaction of one or more operations. It buffers
 -- every write until tx.commit, so an error of any kind changes nothing.
@@ -20,21 +20,12 @@ local STEP_WORK = 20000 -- a script starts nothing new after this much
 local LONG_WORK = 200000 -- a removal step or a reap stops short after this much
 local MAX_WORK = 1000000 -- an operation is refused after this much
 
-local tx = {}
+local tx = {} -- the functions; during a run, a new table that inherits them
 local Queue = {} -- the methods of core's queueTx
 Queue.__index = Queue
 local calls = {} -- the operations, by core.Call.Name
 
 local NONE = {} -- an empty Meta, Note or Settings. Never change it.
-
--- Defining a function takes time on every run. So the files that plain enqueues,
--- claims and acks do not need (see fileOrder) are defined by needRest. It runs for
--- every other operation and for every queue that is Extended.
-local defineRest
-
-local function needRest()
-  if defineRest then defineRest() end
-end
 
 -- refuse ends the operation with the error that Go builds from a name in
 -- core.Refusals or errors.go, and its arguments.
@@ -56,7 +47,7 @@ local function newList(n)
   return {unpack(calls, 1, n)} -- n nils
 end
 
-local work, workBefore = 0, 0 -- of the script, and of its earlier operations
+local work, workBefore -- of the script, and of its earlier operations
 
 local function spend(n)
   work = work + n
@@ -64,7 +55,7 @@ local function spend(n)
 end
 
 -- The undo log holds a function and its three arguments for each change.
-local undo, undoTop = newList(60), 0
+local undo, undoTop
 
 local function onRollback(f, a, b, c)
   undo[undoTop + 1], undo[undoTop + 2], undo[undoTop + 3], undo[undoTop + 4] = f, a, b, c

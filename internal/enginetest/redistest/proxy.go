@@ -19,7 +19,7 @@ type Proxy struct {
 	next   atomic.Pointer[fault]
 }
 
-// A fault affects the connection that carries the next EVALSHA.
+// A fault affects the connection that carries the next FCALL or EVALSHA.
 type fault struct {
 	release <-chan struct{} // if not nil, delays the request
 	done    chan struct{}   // closed when the reply was dropped
@@ -98,7 +98,7 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, addr string) {
 			if p.drops.Load() != drops {
 				return len(b), nil
 			}
-			if active.Load() == nil && bytes.Contains(b, []byte("EVALSHA")) {
+			if active.Load() == nil && (bytes.Contains(b, []byte("FCALL")) || bytes.Contains(b, []byte("EVALSHA"))) {
 				f := p.next.Swap(nil)
 				active.Store(f)
 				if f != nil && f.release != nil {

@@ -20,11 +20,13 @@ import (
 func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
 // counter adds ARGV[1] to a counter and returns the sum. For 0 it does not write.
-var counter = NewScript(`return once(function()
+var counter = NewLibrary(counterSource)
+
+const counterSource = `return function(KEYS, ARGV) return once(function()
   if ARGV[1] == '0' then return tonumber(redis.call('GET', KEYS[1]) or 0), false end
   notify('added')
   return redis.call('INCRBY', KEYS[1], ARGV[1]), true
-end)`)
+end) end`
 
 func add(c *Conn, n int) Call {
 	return Call{Script: counter, Keys: []string{c.Key("n")}, Args: []string{fmt.Sprint(n)}}
@@ -212,7 +214,7 @@ func TestAtMostOnce(t *testing.T) {
 			wantResolved(t, c, err, 2)
 		},
 		"commands are denied": func(t *testing.T, c *Conn, f fixture) {
-			for _, rule := range []string{"-set", "-get", "-evalsha"} {
+			for _, rule := range []string{"-set", "-get", "-@scripting"} {
 				f.Must(t, "ACL", "SETUSER", "default", "+@all", rule)
 				wantError(t, failToAdd(t, c, 10), queue.ErrDenied, "ACL")
 			}

@@ -1,23 +1,26 @@
--- Precedes every script. It removes its own keys and arguments from the end of
--- KEYS and ARGV and defines now, notify and once.
-local now, notify, once
+-- Precedes every script, and defines now, notify and once for it.
+local now, notify, once, enter
 do
-  local pop = table.remove
+  local channel, lane, expires, sequence, mode
 
-  -- The channel is declared as a key, and that key never exists. A cluster
-  -- refuses a script with a missing key while the slot migrates, so no script
-  -- can fail halfway because it touched a key on the other node.
-  local channel = pop(KEYS)
+  -- enter starts a run. It removes this file's keys and arguments from the end of
+  -- the two lists.
+  enter = function(keys, args)
+    local k, a = #keys, #args
 
-  -- An operation ID is a lane and a sequence number. A lane carries one
-  -- operation at a time, and its key holds the last number and reply.
-  local lane = pop(KEYS)
-  local expires = pop(ARGV)
-  local sequence = tonumber(pop(ARGV))
-  local mode = pop(ARGV)
+    -- The channel is declared as a key, and that key never exists. A cluster
+    -- refuses a script with a missing key while the slot migrates, so no script
+    -- can fail halfway because it touched a key on the other node.
+    channel = keys[k]
 
-  local time = redis.call('TIME')
-  now = time[1] * 1000 + math.floor(time[2] / 1000)
+    -- An operation ID is a lane and a sequence number. A lane carries one
+    -- operation at a time, and its key holds the last number and reply.
+    lane, mode, sequence, expires = keys[k - 1], args[a - 2], tonumber(args[a - 1]), args[a]
+    keys[k], keys[k - 1], args[a], args[a - 1], args[a - 2] = nil, nil, nil, nil, nil
+
+    local time = redis.call('TIME')
+    now = time[1] * 1000 + math.floor(time[2] / 1000)
+  end
 
   notify = function(message)
     redis.pcall('SPUBLISH', channel, message) -- must not fail a commit; waiters also poll

@@ -25,23 +25,54 @@ const (
 	modeResolve mode = "resolve" // return the stored reply, or cancel the operation
 )
 
+// A variant is a script with flags. With them the server checks memory and role
+// before the script starts and not between its writes.
+type variant int
+
+const (
+	readOnly variant = iota
+	allowOOM
+	denyOOM
+)
+
+var variants = [...]struct{ name, flag string }{
+	readOnly: {"read", "no-writes"},
+	allowOOM: {"drain", "allow-oom"},
+	denyOOM:  {"write", ""},
+}
+
 // A Script is a Lua program that may use the definitions of prelude.lua. A
 // script that writes must end with "return once(run, attach)".
 type Script struct {
-	readOnly, allowOOM, denyOOM func() (source, sha string)
+	eval    [len(variants)]func() (source, sha string)
+	library *library // nil for a script that always runs with EVAL
 }
 
-// NewScript returns a script. The body must not have a shebang line.
+// NewScript returns a small script that runs with EVAL. The body must not have a
+// shebang line.
 func NewScript(body string) *Script {
-	variant := func(shebang string) func() (string, string) {
-		return sync.OnceValues(func() (string, string) {
-			source := shebang + "\n" + prelude + body
+	return newScript(withPrelude("return function(KEYS, ARGV) " + body + "\nend"))
+}
+
+// withPrelude takes and returns a program that returns the function for one run.
+func withPrelude(program string) string {
+	return prelude + "local main = (function() " + program + `
+end)()
+return function(keys, args)
+  enter(keys, args)
+  return main(keys, args)
+end`
+}
+
+func newScript(program string) *Script {
+	s := &Script{}
+	for i, v := range variants {
+		s.eval[i] = sync.OnceValues(func() (string, string) {
+			source := "#!lua flags=" + v.flag + "\nreturn (function() " + program + "\nend)()(KEYS, ARGV)"
 			return source, fmt.Sprintf("%x", sha1.Sum([]byte(source)))
 		})
 	}
-	// With a shebang the server checks memory and role before the script starts
-	// and not between its writes.
-	return &Script{variant("#!lua flags=no-writes"), variant("#!lua flags=allow-oom"), variant("#!lua")}
+	return s
 }
 
 // A Call is a script with its KEYS and ARGV.
@@ -53,34 +84,43 @@ type Call struct {
 	Confirm    bool // Read: wait until the replicas have what was read
 }
 
-// eval runs call once on s.
+// A sender sends a call's keys and arguments after a command and its script.
+type sender func(command, script string) (valkey.ValkeyMessage, error)
+
+// eval runs call once on s. It sends the call again only after a reply that says
+// that the script did not start, and then with the same operation ID.
 func (c *Conn) eval(ctx context.Context, s *session, call Call, m mode, op operation) (valkey.ValkeyMessage, error) {
-	variant := call.Script.denyOOM
+	v := denyOOM
 	if m == modeRead {
-		variant = call.Script.readOnly
+		v = readOnly
 	} else if call.AllowOOM || m == modeResolve {
-		variant = call.Script.allowOOM
+		v = allowOOM
 	}
-	source, sha := variant()
-	command := slices.Concat(
-		[]string{"EVALSHA", sha, strconv.Itoa(len(call.Keys) + 2)},
-		call.Keys, []string{c.Key("op:" + op.lane), c.channel()},
-		call.Args, []string{string(m), strconv.FormatInt(op.sequence, 10), strconv.FormatInt(op.expires, 10)},
-	)
-	send := func() (valkey.ValkeyMessage, error) {
+	send := func(name, script string) (reply valkey.ValkeyMessage, err error) {
+		command := slices.Concat(
+			[]string{name, script, strconv.Itoa(len(call.Keys) + 2)},
+			call.Keys, []string{c.Key("op:" + op.lane), c.channel()},
+			call.Args, []string{string(m), strconv.FormatInt(op.sequence, 10), strconv.FormatInt(op.expires, 10)},
+		)
 		if m == modeRead {
-			return s.read(ctx, command...)
+			reply, err = s.read(ctx, command...)
+		} else {
+			reply, err = s.do(ctx, command...).ToMessage()
 		}
-		return s.do(ctx, command...).ToMessage()
+		if valkey.IsValkeyNil(err) {
+			err = nil
+		}
+		return reply, err
 	}
-	reply, err := send()
+	if lib := call.Script.library; lib != nil {
+		if reply, ok, err := lib.call(ctx, s, v, send); ok {
+			return reply, err
+		}
+	}
+	source, sha := call.Script.eval[v]()
+	reply, err := send("EVALSHA", sha)
 	if code(err) == "NOSCRIPT" {
-		command[0] = "EVAL"
-		command[1] = source
-		reply, err = send()
-	}
-	if valkey.IsValkeyNil(err) {
-		err = nil
+		return send("EVAL", source)
 	}
 	return reply, err
 }

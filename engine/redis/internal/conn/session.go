@@ -27,6 +27,8 @@ type session struct {
 	clockOffset int64       // server clock minus local clock, in milliseconds
 	replicated  atomic.Bool // the replicas have confirmed a write
 	probing     atomic.Bool // a PING follows an abandoned exchange
+
+	evalUntil atomic.Pointer[time.Time] // functions are not tried before then
 }
 
 // dial connects and authenticates. ctx limits only that.

@@ -76,6 +76,7 @@ func TestScriptFlush(t *testing.T) {
 	l.survive(func() {
 		for range 10 {
 			s.Must(t, "SCRIPT", "FLUSH")
+			s.Must(t, "FUNCTION", "FLUSH")
 			l.await(5, acked)
 		}
 	})
@@ -91,6 +92,7 @@ func TestMaxMemory(t *testing.T) {
 		s.Must(t, "CONFIG", "SET", "maxmemory", "1")
 		l.await(10, full)
 		s.Must(t, "SCRIPT", "FLUSH")
+		s.Must(t, "FUNCTION", "FLUSH")
 		must(t, l.store.Resume(t.Context(), "work", queue.ResumeOptions{}))
 		redistest.Await(t, "the workers to drain a full server", func() bool {
 			status, err := l.store.Status(t.Context(), queue.StatusOptions{Queues: []string{"work"}})
