@@ -14,7 +14,7 @@ var testOnlyModules = []string{"porcupine", "pgregory.net/rapid", "go-seccomp-bp
 // package need, whether that package is imported directly or not.
 func TestUsersDoNotFetchTestModules(t *testing.T) {
 	var libraries []string
-	for _, name := range []string{"queue", "worker", "v2", "engine/memory", "engine/redis", "engine/sqlite", "otelholdfast", "web"} {
+	for _, name := range []string{"queue", "worker", "v2", "engine/memory", "engine/redis", "engine/sqlite", "otelholdfast", "transfer", "web"} {
 		libraries = append(libraries, module+name)
 	}
 	var imported []string

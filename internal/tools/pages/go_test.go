@@ -22,7 +22,7 @@ import (
 var importable = strings.Fields(`
 	context database/sql encoding/json errors expvar fmt log log/slog net/http os
 	testing testing/synctest time go.opentelemetry.io/otel/propagation
-	example.com/holdfast/otelholdfast example.com/holdfast/queue
+	example.com/holdfast/otelholdfast example.com/holdfast/queue example.com/holdfast/transfer
 	example.com/holdfast/engine/memory example.com/holdfast/engine/redis
 	example.com/holdfast/engine/sqlite example.com/holdfast/engine/storeurl
 	example.com/holdfast/v2 example.com/holdfast/worker example.com/holdfast/web

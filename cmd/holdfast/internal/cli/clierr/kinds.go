@@ -11,11 +11,11 @@ import (
 	"syscall"
 
 	"example.com/holdfast/cmd/holdfast/internal/listen"
-	"example.com/holdfast/cmd/holdfast/internal/storecopy"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
 	v1 "example.com/holdfast/v1"
 	holdfast "example.com/holdfast/v2"
 )
@@ -86,10 +86,10 @@ var Kinds = []Kind{
 	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},
 	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
 
-	{storecopy.ErrSourceChanged, "source_changed", ExitRefused, ""},
-	{storecopy.ErrMismatch, "copy_mismatch", ExitOperator, ""},
-	{storecopy.ErrOpenImport, "importing", ExitRefused, ""},
-	{storecopy.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover {store}"},
+	{transfer.ErrSourceChanged, "source_changed", ExitRefused, ""},
+	{transfer.ErrMismatch, "copy_mismatch", ExitOperator, ""},
+	{transfer.ErrOpenImport, "importing", ExitRefused, ""},
+	{transfer.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover {store}"},
 	{core.ErrMarker, "copy_conflict", ExitRefused, ""},
 
 	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover {store}"},

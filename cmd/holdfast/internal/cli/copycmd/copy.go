@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package copycmd implements the copy command on top of package storecopy.
+// Package copycmd implements the copy command on top of package transfer.
 package copycmd
 
 import (
@@ -16,11 +16,10 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/cmd/holdfast/internal/storecopy"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -29,7 +28,7 @@ type command struct {
 	from, to     storeurl.URL
 	yes, restart bool
 
-	phase   storecopy.Phase // of the last progress line
+	phase   transfer.Phase // of the last progress line
 	printed time.Time
 }
 
@@ -113,15 +112,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 	}
 	defer target.Close() // every commit is durable already
 
-	report, err := storecopy.Copy(ctx, side(source), side(target), storecopy.Options{
-		Restart: c.restart, Progress: c.progress,
-		Recover: func(ctx context.Context) (err error) {
-			if file, ok := filestore.As(target); ok {
-				_, err = file.Recover(ctx)
-			}
-			return err
-		},
-	})
+	report, err := transfer.Copy(ctx, source, target, transfer.Options{Restart: c.restart, Progress: c.progress})
 	if err != nil {
 		return err
 	}
@@ -129,12 +120,8 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 	return nil
 }
 
-func side(s session.Store) storecopy.Store {
-	return storecopy.Store{Transfer: core.TransferOf(s), ID: s.ID()}
-}
-
 // progress prints a line when a phase begins, and then every two seconds.
-func (c *command) progress(phase storecopy.Phase, done, total int64) {
+func (c *command) progress(phase transfer.Phase, done, total int64) {
 	if phase == c.phase && c.Now().Sub(c.printed) < 2*time.Second {
 		return
 	}
@@ -147,7 +134,7 @@ func (c *command) progress(phase storecopy.Phase, done, total int64) {
 	}
 }
 
-func (c *command) print(r storecopy.Report) {
+func (c *command) print(r transfer.Report) {
 	if c.JSON {
 		c.PrintJSON(r)
 		return
@@ -170,9 +157,9 @@ var remedies = []struct {
 	err    error
 	advice string
 }{
-	{storecopy.ErrSourceChanged, "stop all clients of the source, then run the command again with --restart"},
-	{storecopy.ErrMismatch, "the destination is not usable; run the command again with --restart"},
-	{storecopy.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
+	{transfer.ErrSourceChanged, "stop all clients of the source, then run the command again with --restart"},
+	{transfer.ErrMismatch, "the destination is not usable; run the command again with --restart"},
+	{transfer.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
 	{core.ErrMarker, "if another copy is running, let it finish"},
 	{queue.ErrDamaged, "cancel the message in the source (purge it if it has failed, and forget it if it is retained), then copy again"},
 	{queue.ErrNoStore, "check the URL"},
@@ -185,7 +172,7 @@ var remedies = []struct {
 
 // explain attributes err to one of the stores and adds a remedy.
 func (c *command) explain(err error) error {
-	if _, ok := errors.AsType[storecopy.SourceError](err); ok {
+	if _, ok := errors.AsType[*transfer.SourceError](err); ok {
 		c.Select(c.from)
 	}
 	for _, r := range remedies {

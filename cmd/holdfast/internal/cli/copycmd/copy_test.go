@@ -12,9 +12,9 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
-	"example.com/holdfast/cmd/holdfast/internal/storecopy"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/transfer"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -173,7 +173,7 @@ func TestKillAndResume(t *testing.T) {
 				f.Refused(clierr.ExitOperator, "copying", "status", "--store", f.to)
 				f.Refused(clierr.ExitOperator, "copying", "verify", "--store", f.to)
 			}
-			r := clitest.Decode[storecopy.Report](t, f.copy(0, "", "--yes", "--json").Out)
+			r := clitest.Decode[transfer.Report](t, f.copy(0, "", "--yes", "--json").Out)
 			if r.Pending != messages || r.AlreadyCopied != finished || r.Resumed == finished {
 				t.Errorf("got %+v", r)
 			}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package storecopy
+package transfer
 
 import (
 	"bytes"
@@ -21,15 +21,15 @@ import (
 )
 
 var (
-	small   = Options{PageSize: 3}
-	restart = Options{PageSize: 3, Restart: true}
+	small   = Options{pageSize: 3}
+	restart = Options{pageSize: 3, Restart: true}
 )
 
 func TestEveryPairOfEngines(t *testing.T) {
 	forEngines(t, func(t *testing.T, source func() store) {
 		forEngines(t, func(t *testing.T, destination func() store) {
 			from, to := fill(source()), destination()
-			r := must(Copy(ctx, side(from), side(to), small))
+			r := must(copyStore(ctx, side(from), side(to), small))
 			if want := (Report{Totals: Totals{Queues: 4, Pending: 16, Released: 2, Failed: 3, PayloadBytes: 14*59 + 5}}); r != want {
 				t.Errorf("got %+v, want %+v", r, want)
 			}
@@ -37,7 +37,7 @@ func TestEveryPairOfEngines(t *testing.T) {
 			if got, want := drain(to), drain(from); !slices.Equal(got, want) || len(got) != 10 {
 				t.Errorf("delivered %q, want %q", got, want)
 			}
-			wantError(t, errOf(Copy(ctx, side(fill(source())), side(to), restart)), queue.ErrNotEmpty)
+			wantError(t, errOf(copyStore(ctx, side(fill(source())), side(to), restart)), queue.ErrNotEmpty)
 		})
 	})
 }
@@ -58,7 +58,7 @@ func TestResumeAfterEveryCommit(t *testing.T) {
 	forEngines(t, func(t *testing.T, create func() store) {
 		from, to := fill(create()), create()
 		for runs := 1; runs < 100; runs++ {
-			r, err := Copy(ctx, side(from), killedAfter(to, 1), Options{PageSize: 1})
+			r, err := copyStore(ctx, side(from), killedAfter(to, 1), Options{pageSize: 1})
 			if err == nil {
 				if wantCopy(t, from, to); !r.AlreadyCopied || runs < 15 {
 					t.Errorf("got %+v after %d runs", r, runs)
@@ -78,15 +78,15 @@ func TestRestartAfterSourceChanged(t *testing.T) {
 	forEngines(t, func(t *testing.T, create func() store) {
 		for n := 2; n <= 8; n += 3 { // up to the last page
 			from, to := fill(memory.New(nil)), create()
-			wantError(t, errOf(Copy(ctx, side(from), killedAfter(to, n), small)), errKilled)
-			wantError(t, errOf(Copy(ctx, side(to), side(memory.New(nil)), small)), core.ErrCopying)
+			wantError(t, errOf(copyStore(ctx, side(from), killedAfter(to, n), small)), errKilled)
+			wantError(t, errOf(copyStore(ctx, side(to), side(memory.New(nil)), small)), core.ErrCopying)
 			must(from.DeleteQueue(ctx, "mail/out"))
-			wantError(t, errOf(Copy(ctx, side(from), side(to), small)), ErrSourceChanged)
+			wantError(t, errOf(copyStore(ctx, side(from), side(to), small)), ErrSourceChanged)
 
 			// An interrupted restart resumes too.
-			wantError(t, errOf(Copy(ctx, side(from), killedAfter(to, 1), restart)), errKilled)
+			wantError(t, errOf(copyStore(ctx, side(from), killedAfter(to, 1), restart)), errKilled)
 			wantClosed(t, to)
-			must(Copy(ctx, side(from), side(to), small))
+			must(copyStore(ctx, side(from), side(to), small))
 			wantCopy(t, from, to)
 		}
 	})
@@ -94,7 +94,7 @@ func TestRestartAfterSourceChanged(t *testing.T) {
 
 // during returns options that call f once, in the given phase.
 func during(phase Phase, f func()) Options {
-	return Options{PageSize: 3, Progress: func(p Phase, _, _ int64) {
+	return Options{pageSize: 3, Progress: func(p Phase, _, _ int64) {
 		if p == phase {
 			phase = ""
 			f()
@@ -107,7 +107,7 @@ func TestSourceChangesDuringCopy(t *testing.T) {
 		from := fill(create())
 		for _, phase := range []Phase{Checking, Copying, Verifying} {
 			to := memory.New(nil)
-			_, err := Copy(ctx, side(from), side(to), during(phase, func() { enqueue(from, "mail", "0", "", 0) }))
+			_, err := copyStore(ctx, side(from), side(to), during(phase, func() { enqueue(from, "mail", "0", "", 0) }))
 			wantError(t, err, ErrSourceChanged)
 			wantClosed(t, to)
 		}
@@ -118,11 +118,11 @@ func TestSecondCopyTakesOver(t *testing.T) {
 	forEngines(t, func(t *testing.T, create func() store) {
 		for _, phase := range []Phase{Checking, Copying, Verifying} {
 			from, other, to := fill(memory.New(nil)), fill(memory.New(nil)), create()
-			_, err := Copy(ctx, side(from), side(to), during(phase, func() {
-				wantError(t, errOf(Copy(ctx, side(other), killedAfter(to, 2), restart)), errKilled)
+			_, err := copyStore(ctx, side(from), side(to), during(phase, func() {
+				wantError(t, errOf(copyStore(ctx, side(other), killedAfter(to, 2), restart)), errKilled)
 			}))
 			wantError(t, err, core.ErrMarker)
-			must(Copy(ctx, side(other), side(to), small))
+			must(copyStore(ctx, side(other), side(to), small))
 			wantCopy(t, other, to)
 		}
 	})
@@ -131,7 +131,7 @@ func TestSecondCopyTakesOver(t *testing.T) {
 func TestEnqueueJustBeforeDestinationCloses(t *testing.T) {
 	forEngines(t, func(t *testing.T, create func() store) {
 		to := create()
-		_, err := Copy(ctx, side(fill(memory.New(nil))), withHook(to, func(_ []core.Record, commit func() error) error {
+		_, err := copyStore(ctx, side(fill(memory.New(nil))), withHook(to, func(_ []core.Record, commit func() error) error {
 			enqueue(to, "mail", "accepted", "", 0)
 			return commit()
 		}), restart)
@@ -155,7 +155,7 @@ func TestVerificationDetectsFaults(t *testing.T) {
 	} {
 		t.Run(key, func(t *testing.T) {
 			from, to := fill(memory.New(nil)), memory.New(nil)
-			_, err := Copy(ctx, side(from), withHook(to, func(records []core.Record, commit func() error) error {
+			_, err := copyStore(ctx, side(from), withHook(to, func(records []core.Record, commit func() error) error {
 				for i, r := range records {
 					if r.Key == key {
 						records[i].Value = fault(r.Value)
@@ -165,7 +165,7 @@ func TestVerificationDetectsFaults(t *testing.T) {
 			}), small)
 			wantError(t, err, ErrMismatch)
 			wantClosed(t, to)
-			must(Copy(ctx, side(from), side(to), restart))
+			must(copyStore(ctx, side(from), side(to), restart))
 			wantCopy(t, from, to)
 		})
 	}
@@ -181,8 +181,8 @@ func (l lossy) Export(ctx context.Context, after string, limit int) (core.Export
 }
 
 func TestIncompleteExportIsDetected(t *testing.T) {
-	from := Store{lossy{side(fill(memory.New(nil)))}, "lossy"}
-	wantError(t, errOf(Copy(ctx, from, side(memory.New(nil)), small)), queue.ErrCorrupt)
+	from := endpoint{Transfer: lossy{side(fill(memory.New(nil)))}, id: "lossy"}
+	wantError(t, errOf(copyStore(ctx, from, side(memory.New(nil)), small)), queue.ErrCorrupt)
 }
 
 func TestCopyKeepsATimedPauseAndExceedsTheCap(t *testing.T) {
@@ -192,8 +192,8 @@ func TestCopyKeepsATimedPauseAndExceedsTheCap(t *testing.T) {
 		must(from.EnqueueBatch(ctx, "mail", []queue.Message{expiring, expiring}))
 		check(from.Configure(ctx, "mail", queue.Settings{MaxPending: 1}))
 		check(from.Pause(ctx, "mail", queue.PauseOptions{For: 1000 * time.Hour}))
-		must(Copy(ctx, side(from), side(between), small))
-		must(Copy(ctx, side(between), side(to), small))
+		must(copyStore(ctx, side(from), side(between), small))
+		must(copyStore(ctx, side(between), side(to), small))
 		wantCopy(t, from, to)
 	})
 }
@@ -212,10 +212,10 @@ func TestUnfinishedRemovalInSource(t *testing.T) {
 		}
 		records = append(records, core.Record{Key: "note mail/out removal", Value: core.RemovalNote{Expires: 1}})
 		check(side(from).Import(ctx, "", "", records))
-		wantError(t, errOf(Copy(ctx, side(from), side(to), small)), queue.ErrNeedsOperator)
+		wantError(t, errOf(copyStore(ctx, side(from), side(to), small)), queue.ErrNeedsOperator)
 		must(to.Status(ctx, queue.StatusOptions{}))
 		must(from.Reap(ctx, queue.ReapOptions{})) // finishes only the removal with a note
-		if r := must(Copy(ctx, side(from), side(to), small)); r.Totals != (Totals{Queues: 3}) {
+		if r := must(copyStore(ctx, side(from), side(to), small)); r.Totals != (Totals{Queues: 3}) {
 			t.Errorf("got %+v", r)
 		}
 		wantCopy(t, from, to)
@@ -233,7 +233,7 @@ func TestLargePayloadsGoOnePerStep(t *testing.T) {
 	}
 	forEngines(t, func(t *testing.T, create func() store) {
 		last := map[Phase]int64{}
-		must(Copy(ctx, side(from), side(create()), Options{Progress: func(p Phase, done, _ int64) {
+		must(copyStore(ctx, side(from), side(create()), Options{Progress: func(p Phase, done, _ int64) {
 			if done > last[p]+1 {
 				t.Errorf("%s took %d messages in one step", p, done-last[p])
 			}
@@ -250,8 +250,8 @@ func TestFullDestination(t *testing.T) {
 	defer earlier.Close()
 	must(earlier.Status(ctx, queue.StatusOptions{}))
 
-	wantError(t, errOf(Copy(ctx, side(from), side(full), small)), queue.ErrFull)
+	wantError(t, errOf(copyStore(ctx, side(from), side(full), small)), queue.ErrFull)
 	wantClosed(t, earlier)
-	must(Copy(ctx, side(from), side(earlier), small))
+	must(copyStore(ctx, side(from), side(earlier), small))
 	wantCopy(t, from, full)
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package storecopy
+package transfer
 
 import (
 	"testing"
@@ -20,8 +20,8 @@ func TestEveryFieldIsCopied(t *testing.T) {
 			between := create()
 
 			must(first.Enqueue(ctx, "mail", m))
-			must(Copy(ctx, side(first), side(between), small))
-			must(Copy(ctx, side(between), side(last), small))
+			must(copyStore(ctx, side(first), side(between), small))
+			must(copyStore(ctx, side(between), side(last), small))
 			everyfield.Check(t, last, "mail", m, func(d time.Duration) { now = now.Add(d) })
 		}
 	})

@@ -1,6 +1,6 @@
 //go:build unix
 
-package storecopy
+package transfer
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ import (
 
 var one = []byte("1")
 
-func load(s store, name, id string) queue.Receipt {
+func claimID(s store, name, id string) queue.Receipt {
 	return must(s.Load(ctx, name, id, queue.LoadOptions{})).Receipt
 }
 
@@ -41,19 +41,19 @@ func fillFeatures(s store) (past queue.Ref) {
 	}
 	check(s.Configure(ctx, "jobs", queue.Settings{Retention: time.Hour}))
 	past = add("jobs", queue.Message{ID: "twice", Unique: "https://done"})
-	check(s.AckWithResult(ctx, load(s, "jobs", "twice"), []byte(`[ 9007199254740993,"<é>" ]`)))
+	check(s.AckWithResult(ctx, claimID(s, "jobs", "twice"), []byte(`[ 9007199254740993,"<é>" ]`)))
 	add("jobs", queue.Message{ID: "twice"})
-	check(s.AckWithResult(ctx, load(s, "jobs", "twice"), []byte("2")))
+	check(s.AckWithResult(ctx, claimID(s, "jobs", "twice"), []byte("2")))
 
 	flow("half", "finished", "running")
-	check(s.AckWithResult(ctx, load(s, "jobs", "finished"), []byte("3")))
-	must(s.Update(ctx, queue.ExtendChange{Receipt: load(s, "jobs", "running"), Progress: one}))
+	check(s.AckWithResult(ctx, claimID(s, "jobs", "finished"), []byte("3")))
+	must(s.Update(ctx, queue.ExtendChange{Receipt: claimID(s, "jobs", "running"), Progress: one}))
 	flow("failed", "broken")
-	must(s.Fail(ctx, load(s, "jobs", "broken"), queue.FailOptions{Cause: "bounced"}))
+	must(s.Fail(ctx, claimID(s, "jobs", "broken"), queue.FailOptions{Cause: "bounced"}))
 	flow("doomed", "stopped")
-	must(s.Cancel(ctx, load(s, "jobs", "stopped").Ref()))
+	must(s.Cancel(ctx, claimID(s, "jobs", "stopped").Ref()))
 	add("other", queue.Message{ID: "stopped"})
-	must(s.Cancel(ctx, load(s, "other", "stopped").Ref()))
+	must(s.Cancel(ctx, claimID(s, "other", "stopped").Ref()))
 
 	check(s.Configure(ctx, "limited", queue.Settings{Rate: 2, Per: time.Hour, Concurrency: 5}))
 	add("limited", queue.Message{})
@@ -66,8 +66,8 @@ func fillFeatures(s store) (past queue.Ref) {
 
 	for _, id := range []string{"resumes", "failed-late", "restarted"} {
 		add("steps", queue.Message{ID: id})
-		must(s.Update(ctx, queue.ReapChange{Receipt: load(s, "steps", id)}))
-		r := load(s, "steps", id)
+		must(s.Update(ctx, queue.ReapChange{Receipt: claimID(s, "steps", id)}))
+		r := claimID(s, "steps", id)
 		check(s.SaveCheckpoint(ctx, r, []byte(`[ "`+id+`" ]`)))
 		if id != "resumes" {
 			must(s.Fail(ctx, r, queue.FailOptions{}))
@@ -133,17 +133,17 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 }
 
 func TestFeaturesSurviveRestartAndResume(t *testing.T) {
-	other, o := memory.New(nil), Options{PageSize: 7}
+	other, o := memory.New(nil), Options{pageSize: 7}
 	fillFeatures(other)
 	forEngines(t, func(t *testing.T, source func() store) {
 		from := source()
 		past := fillFeatures(from)
 		forEngines(t, func(t *testing.T, destination func() store) {
 			to := destination()
-			wantError(t, errOf(Copy(ctx, side(other), killedAfter(to, 2), Options{})), errKilled)
-			_, err := Copy(ctx, side(from), killedAfter(to, 1), restart)
+			wantError(t, errOf(copyStore(ctx, side(other), killedAfter(to, 2), Options{})), errKilled)
+			_, err := copyStore(ctx, side(from), killedAfter(to, 1), restart)
 			for runs := 0; errors.Is(err, errKilled) && runs < 100; runs++ {
-				_, err = Copy(ctx, side(from), killedAfter(to, 1), o)
+				_, err = copyStore(ctx, side(from), killedAfter(to, 1), o)
 			}
 			wantError(t, err, nil)
 			wantFeatures(t, from, to, past)
@@ -156,19 +156,19 @@ func TestLargeResults(t *testing.T) {
 	from := memory.New(nil)
 	for range perPage + 10 {
 		e := must(from.Enqueue(ctx, "q", queue.Message{Payload: one, Retention: time.Hour}))
-		check(from.AckWithResult(ctx, load(from, "q", e.ID), bytes.Repeat(one, rules.MaxInlineBytes)))
+		check(from.AckWithResult(ctx, claimID(from, "q", e.ID), bytes.Repeat(one, rules.MaxInlineBytes)))
 	}
 	forEngines(t, func(t *testing.T, create func() store) {
 		to := create()
-		must(Copy(ctx, side(from), side(to), Options{}))
+		must(copyStore(ctx, side(from), side(to), Options{}))
 		for page, more := (core.Exported{}), true; more; more = page.Next != "" {
 			page = must(side(to).Export(ctx, page.Next, 1000))
-			if n := countMessages(page); n > perPage {
+			if n := countMessages(page.Records); n > perPage {
 				t.Errorf("a page has %d results", n)
 			}
 		}
 	})
 	full := must(holdfast.Create(ctx, filepath.Join(t.TempDir(), "to"), &holdfast.Options{MinFreeBytes: math.MaxInt64 / 2}))
 	defer full.Close()
-	wantError(t, errOf(Copy(ctx, side(from), side(full), Options{})), queue.ErrFull)
+	wantError(t, errOf(copyStore(ctx, side(from), side(full), Options{})), queue.ErrFull)
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package storecopy
+package transfer
 
 import (
 	"context"
@@ -34,7 +34,7 @@ type store interface {
 	ID() string
 }
 
-func side(s store) Store { return Store{core.TransferOf(s), s.ID()} }
+func side(s store) endpoint { return must(endpointOf(s)) }
 
 func check(err error) {
 	if err != nil {
@@ -200,14 +200,16 @@ func (h hooked) Import(ctx context.Context, old, marker string, records []core.R
 	return h.hook(records, func() error { return h.Transfer.Import(ctx, old, marker, records) })
 }
 
-func withHook(s store, hook func([]core.Record, func() error) error) Store {
-	return Store{hooked{core.TransferOf(s), hook}, s.ID()}
+func withHook(s store, hook func([]core.Record, func() error) error) endpoint {
+	e := side(s)
+	e.Transfer = hooked{e.Transfer, hook}
+	return e
 }
 
 var errKilled = errors.New("killed")
 
 // killedAfter returns a destination whose nth commit succeeds but ends the run.
-func killedAfter(s store, n int) Store {
+func killedAfter(s store, n int) endpoint {
 	return withHook(s, func(_ []core.Record, commit func() error) error {
 		check(commit())
 		if n--; n == 0 {

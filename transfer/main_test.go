@@ -1,4 +1,4 @@
-package storecopy
+package transfer
 
 import (
 	"os"

@@ -1,0 +1,26 @@
+package transfer
+
+import "errors"
+
+// Errors about the source. They are wrapped in a [SourceError].
+var (
+	// ErrSourceChanged is returned when the source changed while it was read.
+	ErrSourceChanged = errors.New("the source has changed")
+
+	// ErrOpenImport is returned when the source has an unfinished v1 import.
+	ErrOpenImport = errors.New("an import is unfinished")
+
+	// ErrUnconfirmed is returned when the source's last commit may not be durable.
+	// Recover the source first.
+	ErrUnconfirmed = errors.New("the source needs recovery")
+)
+
+// ErrMismatch is returned when the destination does not read back as written.
+// It stays closed.
+var ErrMismatch = errors.New("the copy differs from the source")
+
+// SourceError wraps an error that concerns the source, not the destination.
+type SourceError struct{ Err error }
+
+func (e *SourceError) Error() string { return e.Err.Error() }
+func (e *SourceError) Unwrap() error { return e.Err }

@@ -1,0 +1,104 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/queue"
+)
+
+// An endpoint is a store at one end of a transfer.
+type endpoint struct {
+	core.Transfer
+	id   string
+	file filestore.Store // nil for the other engines
+}
+
+// endpointOf accepts the *Store of any engine, but not a wrapper around one.
+func endpointOf(s queue.Store) (endpoint, error) {
+	engine, ok := s.(interface{ ID() string })
+	if !ok {
+		return endpoint{}, fmt.Errorf("%T is not the store of an engine; pass the store that it wraps: %w", s, queue.ErrInvalid)
+	}
+	file, _ := filestore.As(s)
+	return endpoint{core.TransferOf(s), engine.ID(), file}, nil
+}
+
+// storeSource reads the records of a store, which must stay at one revision.
+type storeSource struct {
+	store    core.Transfer
+	revision uint64
+	pageSize int
+	start    string // cursor of the first page
+}
+
+func newStoreSource(ctx context.Context, store core.Transfer, o Options) (storeSource, error) {
+	first, err := store.Export(ctx, "", 1)
+	if err != nil {
+		return storeSource{}, &SourceError{err}
+	}
+	s := storeSource{store: store, revision: first.Revision, pageSize: o.pageSize}
+	if err := s.check(first); err != nil {
+		return storeSource{}, &SourceError{err}
+	}
+	return s, nil
+}
+
+func (s storeSource) read(ctx context.Context, yield func(page) error) error {
+	for cursor := s.start; ; {
+		exported, err := s.export(ctx, cursor, s.pageSize)
+		if err != nil {
+			return err
+		}
+		cursor = exported.Next
+		if err := yield(page{exported.Records, cursor}); err != nil {
+			return err
+		}
+		if cursor == "" {
+			return nil
+		}
+	}
+}
+
+func (s storeSource) export(ctx context.Context, after string, limit int) (core.Exported, error) {
+	exported, err := s.store.Export(ctx, after, limit)
+	if err != nil {
+		return exported, err
+	}
+	return exported, s.check(exported)
+}
+
+// check returns an error if a page of the store must not be transferred.
+func (s storeSource) check(exported core.Exported) error {
+	switch {
+	case exported.Marker != "":
+		return core.ErrCopying
+	case exported.Unconfirmed:
+		return ErrUnconfirmed
+	case exported.Revision != s.revision:
+		return fmt.Errorf("%w while it was read, from revision %d to %d", ErrSourceChanged, s.revision, exported.Revision)
+	}
+	for _, r := range exported.Records {
+		if q, ok := r.Value.(core.Queue); ok && q.Import.Token != "" {
+			return fmt.Errorf("%s: %w", r.Key, ErrOpenImport)
+		}
+		for m := range core.Refs(r.Key, r.Value) {
+			for p := range m.Payloads {
+				if len(p.Data) == 0 {
+					return fmt.Errorf("message %s/%s (%s): %w", m.Queue, m.ID, m.State, queue.ErrDamaged)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// checkCounts returns an error if a store's records left out a message.
+func (s summary) checkCounts() error {
+	if n := s.Pending + s.Failed; s.counted != n {
+		return &SourceError{fmt.Errorf("the source has %d messages, but its queue counts add up to %d: %w", n, s.counted, queue.ErrCorrupt)}
+	}
+	return nil
+}
