@@ -38,6 +38,8 @@ var errorTexts = []struct {
 	{"disk quota exceeded", queue.ErrFull},
 	{"database disk image is malformed", queue.ErrCorrupt},
 	{"malformed database schema", queue.ErrCorrupt},
+	{"no such table: holdfast_", queue.ErrCorrupt},
+	{"no such index: holdfast_", queue.ErrCorrupt},
 	{"constraint failed", queue.ErrCorrupt},
 	{"file is not a database", queue.ErrVersion},
 	{"attempt to write a readonly database", queue.ErrReadOnly},

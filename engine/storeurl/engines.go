@@ -7,6 +7,7 @@ import (
 
 	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/engine/sqlite"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -32,4 +33,12 @@ func openDatabase(ctx context.Context, m mode, u URL, o *Options) (queue.Store, 
 		return openSQLite(ctx, m, u.path, o)
 	}
 	return redisOpeners.open(ctx, m, u.raw, o.Redis)
+}
+
+// openDamagedDatabase is OpenDamaged for a store in SQLite or Redis.
+func openDamagedDatabase(ctx context.Context, u URL, o *Options) (salvage.Source, error) {
+	if u.engine == SQLite {
+		return openDamagedSQLite(ctx, u.path, o)
+	}
+	return redis.OpenDamaged(ctx, u.raw, o.Redis)
 }

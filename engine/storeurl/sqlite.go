@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/internal/emptyfile"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 )
 
@@ -62,6 +63,29 @@ func openSQLite(ctx context.Context, m mode, path string, o *Options) (queue.Sto
 		return nil, explainSQLite(err, path)
 	}
 	return s, nil
+}
+
+// openDamagedSQLite opens the database read-only, so that closing it does not even
+// move the log into it.
+func openDamagedSQLite(ctx context.Context, path string, o *Options) (salvage.Source, error) {
+	driver, err := sqliteDriver(o.SQLiteDriver)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkDatabaseFile(path); err != nil {
+		return nil, err
+	}
+	query := url.Values{"mode": {"ro"}, "modeof": {path}, "_pragma": {"busy_timeout(10000)", "temp_store(memory)"}, "_busy_timeout": {"10000"}}
+	db, err := sql.Open(driver, sqliteURI(path, query))
+	if err != nil {
+		return nil, err
+	}
+	source, err := sqlite.OpenDamaged(ctx, db, &sqlite.Options{CloseDB: true})
+	if err != nil {
+		_ = db.Close() // err is the one to report
+		return nil, explainSQLite(err, path)
+	}
+	return source, nil
 }
 
 // explainSQLite adds what the engine cannot know if the driver fails to connect:
@@ -189,6 +213,10 @@ func sqliteDSN(path string) string {
 		"_busy_timeout": {"100"},
 		"_synchronous":  {"FULL"},
 	}
+	return sqliteURI(path, query)
+}
+
+func sqliteURI(path string, query url.Values) string {
 	uri := url.URL{Scheme: "file", Path: path, RawQuery: strings.ReplaceAll(query.Encode(), "+", "%20")}
 	return uri.String()
 }

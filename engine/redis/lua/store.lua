@@ -15,7 +15,7 @@ local function dispatch(name, ...)
     tx.ticked = true
     return dispatch(...)
   end
-  if name == 'create' then return calls[name](...) end
+  if name == 'create' or sub(name, 1, 7) == 'salvage' then return calls[name](...) end
   if not tx.header then tx.begin() end
   if tx.header.Marker and name ~= 'open' and name ~= 'exportRecords' and name ~= 'importRecords' then refuse('copying') end
   return calls[name](...)
