@@ -3,10 +3,10 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence liveness liveness-memory liveness-file redis failover termux weight cross interop bench backlogs demo release man api
+.PHONY: help check test race fuzz evidence termux weight cross interop bench backlogs demo module release man api
 
 help: ## print this help
-	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9-]+:.*## / { printf "  make %-25s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 check: ## everything that .ci/run does: formatting, vet, staticcheck, cross builds, demo, fuzz, race, tests
 	.ci/run
@@ -20,50 +20,60 @@ race: ## run every test under the race detector (needs a C compiler)
 fuzz: ## run each fuzz target for FUZZTIME (30s)
 	.ci/fuzz $(FUZZTIME)
 
-EVIDENCE = evidence-file evidence-v1 evidence-engines evidence-sqlite evidence-power evidence-f2fs
+EVIDENCE = $(addprefix evidence-,file v1 memory sqlite drivers power f2fs liveness-memory liveness-file \
+	valkey9 redis8 system-redis failover module)
 .PHONY: $(EVIDENCE)
 
-evidence: ## run the six parts below, liveness, redis and failover (needs root; see docs/internals/power-cuts.md)
-	$(MAKE) -j1 $(EVIDENCE) liveness redis failover
+# RECORD runs a command and writes its result to the part's row of docs/evidence.md.
+RECORD = HOLDFAST_REQUIRE_ALL=1 .ci/evidence $(@:evidence-%=%)
+EXHAUSTIVE = HOLDFAST_EXHAUSTIVE=1 $(RECORD)
+VALKEY = HOLDFAST_REDIS_SERVER=$$(.ci/redis valkey9)
 
-evidence-file: ## explore every crash point and fault of the file engine
-	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2/...
+evidence: ## run all the parts below and update docs/evidence.md (needs root and the packages of .ci/run)
+	$(MAKE) -k $(EVIDENCE)
 
-evidence-v1: ## the same for v1 and the doctor command
-	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
+evidence-file: ## explore every crash point, fault and kind of damage of the file engine
+	$(VALKEY) HOLDFAST_DRAIN_MESSAGES=100000 $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h ./v2/...
 
-evidence-engines: ## compare the memory and Redis engines with the model, at full length
-	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Conformance|Differential|ExtremeArguments|Linearizable|Drain)$$' ./engine/memory ./engine/redis ./engine/redis/internal/faults
+evidence-v1: ## the same for v1 and the doctor command, and v1 against the npm package
+	.ci/npm "$(INTEROP)"
+	HOLDFAST_FS_SAFE="$(INTEROP)" $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
 
-evidence-sqlite: ## test the SQLite engine in full, on every driver
-	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m ./engine/sqlite/...
-	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) -C engine/sqlite/drivers test -timeout 30m ./...
+evidence-memory: ## compare the memory engine with the model, at full length
+	$(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h ./engine/memory
+
+evidence-sqlite: ## test the SQLite engine in full
+	$(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h ./engine/sqlite/...
+
+evidence-drivers: ## the same on the other SQLite drivers
+	$(EXHAUSTIVE) $(GO) -C engine/sqlite/drivers test -count=1 -v -timeout 1h ./...
 
 evidence-power: ## cut the power to the filesystems that this kernel can mount
-	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
+	$(RECORD) $(GO) test -count=1 -v -timeout 1h ./internal/crashtest/powercut -full
 
 evidence-f2fs: ## cut the power to f2fs, in a virtual machine
-	$(GO) test -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
+	$(RECORD) $(GO) test -count=1 -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
 
-liveness: ## run 10,000 seeds of the liveness simulation (see docs/internals/testing.md)
-	$(MAKE) -j2 liveness-memory liveness-file
+evidence-liveness-memory: ## run 8,000 seeds of the liveness simulation on the memory engine
+	$(RECORD) $(GO) test -count=1 -v -timeout 1h -run '^TestLiveness$$' ./engine/memory -liveness.seeds=8000
 
-# Each run uses one thread, and both take about the same time.
-liveness-memory:
-	$(GO) test -timeout 1h -run '^TestLiveness$$' ./engine/memory -liveness.seeds=8000
-liveness-file:
-	$(GO) test -timeout 1h -run '^TestLiveness$$' ./v2/internal/suite/linear -liveness.seeds=2000
+evidence-liveness-file: ## run 2,000 seeds on the file engine
+	$(RECORD) $(GO) test -count=1 -v -timeout 1h -run '^TestLiveness$$' ./v2/internal/suite/linear -liveness.seeds=2000
 
-redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (needs micromamba)
-	set -e; for name in valkey9 redis8 system; do \
-		server=$$(.ci/redis $$name); skip=LossAndDowntime; [ $$name != system ] || skip="$$skip|Replicated"; \
-		HOLDFAST_REDIS_SERVER=$$server HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 \
-			$(GO) test -v -timeout 30m -skip "$$skip" ./engine/redis/...; \
-	done
+evidence-valkey9: ## test the Redis engine and every server fault on Valkey 9
+	$(VALKEY) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -skip LossAndDowntime ./engine/redis/...
 
-failover: ## print the table of docs/guides/redis-maintenance.md (needs root, iproute2, micromamba and 10 minutes)
-	HOLDFAST_REDIS_SERVER=$$(.ci/redis valkey9) HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 \
-		$(GO) test -v -timeout 1h -parallel 4 -run '^TestLossAndDowntime$$' ./engine/redis/internal/faults
+evidence-redis8: ## the same on Redis 8
+	HOLDFAST_REDIS_SERVER=$$(.ci/redis redis8) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -skip LossAndDowntime ./engine/redis/...
+
+evidence-system-redis: ## and on the system's Redis, without replicas
+	HOLDFAST_REDIS_SERVER=$$(.ci/redis system) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -skip 'LossAndDowntime|Replicated' ./engine/redis/...
+
+evidence-failover: ## print the table of docs/guides/redis-maintenance.md
+	$(VALKEY) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -parallel 4 -run '^TestLossAndDowntime$$' ./engine/redis/internal/faults
+
+evidence-module: ## set a module path in a clone, then go get and go install it from a file-based proxy
+	$(RECORD) .ci/try-module
 
 termux: ## run the Android build under qemu in a Termux-like root (see .ci/termux for the packages)
 	.ci/termux
@@ -92,6 +102,9 @@ backlogs: ## print the figures of docs/internals/backlogs.md (needs over an hour
 	$(GO) -C bench run ./backlog -depth 1000000 -messages 130000 -collect=false random-ids-and-keys
 	$(GO) -C bench run ./backlog -engine sqlite
 	$(GO) -C bench run ./backlog -engine redis -messages 1000
+
+module: ## set the module path: make module MODULE=github.com/you/holdfast
+	.ci/set-module "$(MODULE)"
 
 release: ## build reproducible binaries and SHA256SUMS into dist/
 	.ci/release

@@ -83,6 +83,9 @@ func Run(t *testing.T, engine Engine, sample uint64) {
 			failed++
 		}
 	}
+	if failed == 0 {
+		t.Logf("%d seeds", count)
+	}
 }
 
 // maxFailedSeeds ends a run early, because one bug fails many seeds.

@@ -170,7 +170,7 @@ func measure(t *testing.T, network *redistest.Network, s setting, inject func(*s
 // TestLossAndDowntime prints the table of docs/guides/redis-maintenance.md.
 func TestLossAndDowntime(t *testing.T) {
 	if !testrun.Exhaustive() {
-		t.Skip("a measurement for make failover")
+		t.Skip("run by make evidence")
 	}
 	rows := make([][]string, len(faults))
 	t.Cleanup(func() {
