@@ -183,8 +183,8 @@ type Store interface {
 	Cursor(ctx context.Context, queue string) (string, error)
 
 	// Peek returns the next n messages (1 to 10,000) that a claim would take,
-	// with their payloads. It ignores the queue's own concurrency and rate, but
-	// not those of its groups.
+	// with their payloads. It leaves out groups that are paused or at a limit.
+	// The queue's own concurrency and rate limits do not affect it.
 	Peek(ctx context.Context, queue string, n int) ([]Entry, error)
 
 	// List returns a page of pending and processing messages in enqueue order.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"example.com/holdfast/internal/backoff"
 	"example.com/holdfast/internal/rules"
 )
 
@@ -49,18 +50,7 @@ func (p RetryPolicy) checked() (RetryPolicy, error) {
 }
 
 // longest returns the maximum delay for a message with n earlier failures.
-func (p RetryPolicy) longest(n uint64) time.Duration { return doubled(p.Base, p.Max, n) }
-
-// doubled returns min(most, base·2ⁿ) without overflow.
-func doubled(base, most time.Duration, n uint64) time.Duration {
-	for ; n > 0 && base < most; n-- {
-		if base > most/2 {
-			return most
-		}
-		base *= 2
-	}
-	return min(base, most)
-}
+func (p RetryPolicy) longest(n uint64) time.Duration { return backoff.Doubled(p.Base, p.Max, n) }
 
 // Backoff limits for failed store calls.
 const (
@@ -80,7 +70,7 @@ type callBackoff struct {
 // fail records a failure and returns the pause before the next try. Jitter
 // keeps workers that failed together from retrying together.
 func (p *callBackoff) fail(now time.Time, s hooks) time.Duration {
-	pause := doubled(firstPause, longestPause, uint64(p.failures))
+	pause := backoff.Doubled(firstPause, longestPause, uint64(p.failures))
 	pause -= s.draw(pause / 2)
 	p.failures++
 	p.after = now.Add(pause)

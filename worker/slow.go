@@ -3,6 +3,8 @@ package worker
 import (
 	"slices"
 	"time"
+
+	"example.com/holdfast/internal/backoff"
 )
 
 // slowAfter is how long a store call may take before the worker reports it.
@@ -52,7 +54,7 @@ func (w *worker) reportSlow() {
 		return
 	}
 	w.emit(Event{Kind: eventStoreSlow, Op: oldest.op, Elapsed: w.now.Sub(oldest.began)}, "")
-	s.next = w.now.Add(doubled(slowAfter, longestLogInterval, uint64(s.reported)))
+	s.next = w.now.Add(backoff.Doubled(slowAfter, longestLogInterval, uint64(s.reported)))
 	s.reported++
 	w.due(s.next) // sets the timer
 }

@@ -1,6 +1,10 @@
 package worker
 
-import "time"
+import (
+	"time"
+
+	"example.com/holdfast/internal/backoff"
+)
 
 // A message of an unknown kind is released for a random time between half of a
 // limit and the limit, which doubles with each uncounted attempt. The jitter
@@ -26,7 +30,7 @@ func (unknownKind) Error() string { return "no handler is registered for this ki
 
 func (unknownKind) verdict(v verdict) verdict {
 	v.action = ActionUnhandled
-	v.most = doubled(firstUnhandledDelay, longestUnhandledDelay, v.uncounted)
+	v.most = backoff.Doubled(firstUnhandledDelay, longestUnhandledDelay, v.uncounted)
 	v.least = v.most / 2
 	return v
 }

@@ -176,8 +176,8 @@ func (s *Store) Cursor(ctx context.Context, queueName string) (string, error) {
 }
 
 // Peek returns the next n messages (1 to 10,000) that a claim would take,
-// with their payloads. It ignores the queue's own concurrency and rate, but
-// not those of its groups.
+// with their payloads. It leaves out groups that are paused or at a limit.
+// The queue's own concurrency and rate limits do not affect it.
 func (s *Store) Peek(ctx context.Context, queueName string, n int) ([]queue.Entry, error) {
 	return s.operations.Peek(ctx, queueName, n)
 }

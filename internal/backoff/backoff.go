@@ -1,5 +1,5 @@
-// Package backoff chooses the delay of a retry that names none, for the command
-// line and the HTTP API.
+// Package backoff computes exponential delays for the worker, the command line
+// and the HTTP API.
 package backoff
 
 import (
@@ -23,6 +23,17 @@ func Default(ctx context.Context, s queue.Store, r queue.Receipt) time.Duration 
 			failures -= min(failures, e.Uncounted+e.Expiries)
 		}
 	}
-	longest := min(rules.DefaultBase<<min(failures, 20), rules.DefaultMaxDelay)
+	longest := Doubled(rules.DefaultBase, rules.DefaultMaxDelay, failures)
 	return max(time.Millisecond, rand.N(longest+1))
+}
+
+// Doubled returns min(limit, first·2ⁿ) without overflow.
+func Doubled(first, limit time.Duration, n uint64) time.Duration {
+	for ; n > 0 && first < limit; n-- {
+		if first > limit/2 {
+			return limit
+		}
+		first *= 2
+	}
+	return min(first, limit)
 }

@@ -168,9 +168,10 @@ func (w *watcher) elect() (best []string, epoch int64, votes int) {
 	return best, epoch, votes
 }
 
-// usable returns the addresses that sessions may use. Without Sentinels, the
-// client would miss a failover. That is harmless only if every replica has to
-// confirm each write, because a promoted replica no longer does.
+// usable returns the addresses that sessions may use. While no Sentinel answers,
+// the client cannot learn of a failover. It then keeps the primary only if every
+// replica must confirm each write: a promoted replica stops confirming, so
+// writes to the old primary fail instead of being lost.
 func (w *watcher) usable() ([]string, error) {
 	if w.silence == nil {
 		return w.primaries, nil

@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
+	"example.com/holdfast/internal/backoff"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
@@ -103,7 +104,7 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 			return clierr.Wrapf(pause, "%v", commandError("", end))
 		}
 		uncounted := m.Receipt.Attempt - 1 - m.Failures - m.Expiries
-		delay := doubled(firstLaterDelay, c.maxDelay, uncounted)
+		delay := backoff.Doubled(firstLaterDelay, c.maxDelay, uncounted)
 		log.Info("the command asked to try later", "delay", delay)
 		return clierr.Wrapf(worker.Snooze(delay), "%v", commandError("", end))
 	case end.Status != 0:
@@ -130,19 +131,11 @@ func (c *command) notStarted(ctx context.Context, err error) error {
 	}
 	earlier := c.failedStarts.Add(1) - 1
 	select {
-	case <-time.After(doubled(firstStartPause, longestStartPause, earlier)):
+	case <-time.After(backoff.Doubled(firstStartPause, longestStartPause, earlier)):
 	case <-ctx.Done():
 	case <-c.claiming.Done():
 	}
 	return clierr.Wrapf(worker.ErrUnknownKind, "%v", err)
-}
-
-// doubled returns first doubled n times, but no more than limit.
-func doubled(first, limit time.Duration, n uint64) time.Duration {
-	for ; n > 0 && first < limit; n-- {
-		first *= 2
-	}
-	return min(first, limit)
 }
 
 // stopped returns the message without counting a failure, and gives the log the
