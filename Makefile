@@ -91,9 +91,10 @@ interop: ## test v1 against the npm package on shared directories (needs npm)
 	.ci/npm "$(INTEROP)"
 	HOLDFAST_EXHAUSTIVE=1 HOLDFAST_FS_SAFE="$(INTEROP)" $(GO) test -run 'TestInterop' -v ./v1
 
-bench: ## compare the engines with other queues and write docs/benchmarks.md (needs npm, a C compiler and Redis)
+bench: ## compare the engines with other queues and write docs/benchmarks.md (needs npm, a C compiler, strace and micromamba)
 	.ci/npm "$(INTEROP)"
-	$(GO) -C bench run . -package "$(INTEROP)" -reps 3 -publish ..
+	HOLDFAST_REDIS_SERVER=$${HOLDFAST_REDIS_SERVER:-$$(.ci/redis valkey9)} \
+		$(GO) -C bench run . -package "$(INTEROP)" -reps 3 -publish ..
 
 backlogs: ## print the figures of docs/internals/backlogs.md (needs over an hour, 40 GB of disk and Redis)
 	$(GO) -C bench run ./backlog -messages 4000

@@ -22,7 +22,7 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// warmUpDivisor shortens the time limit of the warm-up round.
+// warmUpDivisor shortens the warm-up round.
 const warmUpDivisor = 4
 
 // idleFor is how long idle traffic is sampled before a workload.
@@ -118,6 +118,7 @@ func (b *bench) all(ctx context.Context) (page.Report, error) {
 		Date: time.Now(), Machine: measure.Machine(b.base, b.device), Reps: b.reps, Size: b.size,
 		Server: peer.RedisVersion(), Peers: b.peers, Device: b.device != nil,
 	}
+	defer func() { fmt.Fprintf(b.log, "%-10s %6.1f s\n", "total", time.Since(r.Date).Seconds()) }()
 	for _, w := range b.workloads {
 		run := b.measure
 		results := &r.Results
@@ -200,6 +201,7 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (result page.Resul
 		size := b.size
 		if round == 0 {
 			size.Limit /= warmUpDivisor
+			size.Messages = max(1, size.Messages/warmUpDivisor)
 		}
 		sample, err := fixtures[i].Trial(ctx, size, device, idle)
 		if err != nil {

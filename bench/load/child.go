@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"time"
 
 	"example.com/holdfast/bench/measure"
 	"example.com/holdfast/bench/peer"
@@ -143,8 +142,9 @@ func (p *process) end() error {
 }
 
 // processes runs the workload in concurrent child processes. It measures from
-// the start signal until the last child reports.
-func (f *Fixture) processes(size Size) (sample measure.Sample, err error) {
+// the start signal until the last child reports. The sample's CPU time does not
+// include the children's.
+func (f *Fixture) processes(m measure.Meter, size Size) (sample measure.Sample, err error) {
 	var list []*process
 	defer func() {
 		for _, p := range list {
@@ -161,7 +161,9 @@ func (f *Fixture) processes(size Size) (sample measure.Sample, err error) {
 		}
 		list = append(list, p)
 	}
-	began := time.Now()
+	if err := m.Start(); err != nil {
+		return sample, err
+	}
 	for _, p := range list {
 		if err := p.begin(); err != nil {
 			return sample, err
@@ -175,6 +177,9 @@ func (f *Fixture) processes(size Size) (sample measure.Sample, err error) {
 		}
 		sample.Messages += int(results[i].Sent.End - results[i].Sent.First)
 	}
-	sample.Elapsed = time.Since(began)
+	sample, err = m.Stop(sample.Messages)
+	if err != nil {
+		return sample, err
+	}
 	return sample, f.ledger.merge(results)
 }

@@ -24,6 +24,8 @@ type Fixture struct {
 	q        peer.Queue
 	ledger   *Ledger
 	children uint64 // child processes started so far
+
+	sleep func(time.Duration) // paces arrivals; tests replace it
 }
 
 // childNumbers is the size of each process's range of message numbers.
@@ -42,7 +44,7 @@ func NewFixture(ctx context.Context, w Workload, p peer.Peer, npm, base string) 
 	if p.Key == peer.Single {
 		w.Processes = 1
 	}
-	f := &Fixture{w: w, p: p, npm: npm, dir: dir, ledger: newLedger(0, false)}
+	f := &Fixture{w: w, p: p, npm: npm, dir: dir, ledger: newLedger(0, false), sleep: sleepPrecisely}
 	if p.Preload != nil && w.Depth > 0 {
 		if err := p.Preload(dir, f.newPayloads(w.Depth)); err != nil {
 			return nil, err
@@ -101,15 +103,22 @@ func (f *Fixture) fill(ctx context.Context) error {
 // Trial runs the workload once.
 func (f *Fixture) Trial(ctx context.Context, size Size, device *measure.Device, idle measure.Traffic) (measure.Sample, error) {
 	size.Messages = f.w.count(size.Messages)
+	size.Limit *= time.Duration(max(f.w.Stretch, 1))
 	if f.w.Reopen {
 		return f.reopen(ctx)
-	}
-	if f.w.Processes > 0 {
-		return f.processes(size)
 	}
 	m := measure.Meter{Device: device, Idle: idle}
 	if parent, ok := f.q.(peer.Parent); ok {
 		m.Pids = parent.Processes()
+	}
+	if r, ok := f.q.(peer.Remote); ok {
+		m.ServerCPU = func() (time.Duration, error) { return r.ServerCPU(ctx) }
+	}
+	if f.w.Processes > 0 {
+		return f.processes(m, size)
+	}
+	if f.w.Rate > 0 {
+		return f.latency(ctx, m, size)
 	}
 	if f.w.EndToEnd {
 		return f.endToEnd(ctx, m, size.Messages)
@@ -124,16 +133,13 @@ func (f *Fixture) Trial(ctx context.Context, size Size, device *measure.Device, 
 	return m.Stop(n)
 }
 
-// deliveryTimeout ends an end-to-end trial that waits for a lost message.
+// deliveryTimeout ends a trial whose worker waits for a lost message.
 const deliveryTimeout = 2 * time.Minute
 
 // endToEnd sends n messages through the peer's worker.
 func (f *Fixture) endToEnd(ctx context.Context, m measure.Meter, n int) (sample measure.Sample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
-	if r, ok := f.q.(peer.Remote); ok {
-		m.ServerCPU = func() (time.Duration, error) { return r.ServerCPU(ctx) }
-	}
 	delivered, err := f.q.(peer.Worker).Work(ctx, peer.Trial{
 		Payloads: f.newPayloads(n), Concurrency: f.w.workers(),
 		Measure: func(run func() error) (err error) {

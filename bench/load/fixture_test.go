@@ -123,9 +123,12 @@ func TestSyncs(t *testing.T) {
 	if why := StraceMissing(); why != "" {
 		testrun.Skip(t, why)
 	}
-	got, err := Syncs(peer.FloorAppend(), "", t.TempDir(), 1, 4)
-	if err != nil || got != 3 {
-		t.Errorf("got %v, %v, want 3", got, err)
+	// The floor with a payload object must sync as often as the engine.
+	for _, p := range []peer.Peer{peer.FloorObject(), peer.Holdfast()} {
+		got, err := Syncs(p, "", t.TempDir(), 1, 4)
+		if err != nil || got != 9 {
+			t.Errorf("%s: got %v, %v, want 9", p.Key, got, err)
+		}
 	}
 }
 

@@ -27,7 +27,7 @@ func StraceMissing() string {
 	}
 	self, err := os.Executable()
 	if err == nil {
-		cmd := exec.Command("strace", "-f", "-qq", "-o", os.DevNull, self)
+		cmd := exec.Command("strace", "-f", "--seccomp-bpf", "-e", "trace="+syncCalls, "-qq", "-o", os.DevNull, self)
 		cmd.Env = append(os.Environ(), childEnv+"=") // an invalid config makes the child exit
 		err = cmd.Run()
 	}
@@ -63,7 +63,7 @@ func syncs(p peer.Peer, npm, base string, workers, messages int) (int, error) {
 		Workload: Workload{Workers: workers},
 		Size:     Size{Messages: messages, Limit: time.Hour}, // effectively no time limit
 	}
-	child, err := startProcess(o, "strace", "-f", "-qq", "-c", "-U", "name,calls", "-o", table, "-e", "trace="+syncCalls)
+	child, err := startProcess(o, "strace", "-f", "--seccomp-bpf", "-qq", "-c", "-U", "name,calls", "-o", table, "-e", "trace="+syncCalls)
 	if err != nil {
 		return 0, err
 	}

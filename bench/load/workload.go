@@ -24,6 +24,10 @@ type Workload struct {
 	Tmpfs     bool // run on tmpfs to measure CPU time
 	V1        bool // compare the v1 mechanisms instead of the peers
 	Deep      bool // requires -deep: setup takes minutes
+	Rate      int  // arrivals per second; if set, the workload measures latency
+	Stretch   int  // multiplies the time limit; default 1
+
+	Peers []string // if set, the keys of the only peers to run
 }
 
 // All lists the workloads in the order of the tables.
@@ -37,11 +41,11 @@ func All() []Workload {
 		{Key: "combined-64", Title: "Ack and next claim in one call, 64 goroutines", Combined: true, Workers: 64},
 		{Key: "worker", Title: "End to end, concurrency 1", EndToEnd: true},
 		{Key: "worker-64", Title: "End to end, concurrency 64", EndToEnd: true, Workers: 64},
-		{Key: "two", Title: "Two processes", Processes: 2},
+		{Key: "latency", Title: "Enqueue to start", Rate: 100, Workers: 64, Stretch: 16},
 		{Key: "four", Title: "Four processes", Processes: 4},
+		{Key: "sixteen", Title: "16 processes", Processes: 16, Stretch: 4, Peers: []string{"holdfast-redis", "holdfast-replicated"}},
 		{Key: "claimed", Title: "1,000 messages processing", Claimed: 1000},
 		{Key: "1k", Title: "1,000 messages pending", Depth: 1000},
-		{Key: "10k", Title: "10,000 messages pending", Depth: 10_000},
 		{Key: "100k", Title: "100,000 messages pending", Depth: 100_000},
 		{Key: "1m", Title: "1,000,000 messages pending", Depth: 1_000_000, Deep: true},
 		{Key: "open", Title: "Opening and first claim, 100,000 pending", Depth: 100_000, Reopen: true},
@@ -57,7 +61,13 @@ func (w Workload) Includes(p peer.Peer) bool {
 	if p.Floor && (w.Depth > 0 || w.Claimed > 0 || w.Tmpfs || w.Processes > 1) {
 		return false // a floor measures only the cost of syncing
 	}
-	return w.workers() >= p.MinWorkers && (p.HasWorker || !w.EndToEnd) && (p.Only == nil || slices.Contains(p.Only, w.Key))
+	if w.EndToEnd && !p.HasWorker || w.Rate > 0 && !p.HasListener {
+		return false
+	}
+	if w.Peers != nil && !slices.Contains(w.Peers, p.Key) {
+		return false
+	}
+	return w.workers() >= p.MinWorkers && (p.Only == nil || slices.Contains(p.Only, w.Key))
 }
 
 // Skip returns the reason to skip p, or "" if it can run.

@@ -14,6 +14,8 @@ type Sample struct {
 	ServerCPU time.Duration // the Redis server's part of CPU; zero without one
 	Written   float64       // bytes written to the device, minus idle traffic
 	Flushes   float64       // device flushes, minus idle traffic
+
+	Latencies []time.Duration // from arrival to start, if measured
 }
 
 // PerMessage returns seconds per message.

@@ -2,7 +2,10 @@
 
 package measure
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // A Summary is the median and range of a set of values.
 type Summary struct{ Median, Min, Max float64 }
@@ -12,6 +15,13 @@ func Summarize(values []float64) Summary {
 	sorted := slices.Sorted(slices.Values(values))
 	n := len(sorted)
 	return Summary{Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, Min: sorted[0], Max: sorted[n-1]}
+}
+
+// Percentile returns the least of times, which must not be empty, that is no
+// less than p percent of them.
+func Percentile(times []time.Duration, p int) time.Duration {
+	sorted := slices.Sorted(slices.Values(times))
+	return sorted[(len(sorted)*p+99)/100-1]
 }
 
 // Ratios returns values[i]/by[i]. Pairing by round cancels shared noise.

@@ -108,8 +108,7 @@ func TestWrite(t *testing.T) {
 		"the machine":       "0001-01-01: a machine.",
 		"target met":        "| floor | 0.90 (0.90–0.90) | 0.7 | met |",
 		"target missed":     "| other | 2.00 (2.00–2.00) | 10 | **missed** |",
-		"end to end":        "| own | 1 | 100 | 500 | 200 | 3.00 |",
-		"shard capacity":    "| own | 1 | 100 | 10,000 | 1,024 | 1,048,576 |",
+		"end to end":        "| own | 1 | 100 | 500 | 200 | 100 | 3.00 |",
 		"skipped":           "| gone | not here | – | – |",
 		"rates, and ratios": "| other | 250 | 125–500 | 2.00 (2.00–2.00) |",
 		"times, and ratios": "| other | 400 | 200–800 | 2.00 (2.00–2.00) |",
@@ -127,6 +126,43 @@ func TestWrite(t *testing.T) {
 	}
 	if t.Failed() {
 		t.Log(page)
+	}
+}
+
+func TestLatency(t *testing.T) {
+	samples := samplesOf(10, 10)
+	for i := range 200 {
+		s := &samples[i/100]
+		s.Latencies = append(s.Latencies, time.Duration(1+i)*time.Millisecond)
+	}
+	tuned := peer.Peer{Name: "other", Tuned: "polls"}
+	page := render(Report{Results: []Result{{
+		Workload: load.Workload{Key: "latency", Rate: 100},
+		Rows:     []Row{{Peer: tuned, Samples: samples}},
+	}}})
+	if want := "| other | polls | 100 | 198 | 99.0–199 | 1,000 |"; !strings.Contains(page, want) {
+		t.Errorf("%q is missing:\n%s", want, page)
+	}
+}
+
+func TestCapacity(t *testing.T) {
+	page := render(Report{Results: []Result{{
+		Workload: load.Workload{Key: "worker-64"},
+		Rows: []Row{
+			{Peer: own, Samples: samplesOf(0.125)},
+			{Peer: peer.Peer{Key: "holdfast-redis", Name: "alone"}, Samples: samplesOf(2), ServerMemory: 1024},
+			{Peer: peer.Peer{Key: "holdfast-replicated"}, Samples: samplesOf(2.44)},
+		},
+	}}})
+	for _, want := range []string{
+		"| 0 | 100 | 10,000 | 500 | 5,000 | 20 | 20 |",
+		"| 2 | 122 | 8,197 | 410 | 4,098 | 25 | 75 |",
+		"| alone | 1,024 | 1,048,576 | 5.72 |",
+		"| own | 8,000 | 4,000 | 25 |",
+	} {
+		if !strings.Contains(page, want) {
+			t.Errorf("%q is missing:\n%s", want, page)
+		}
 	}
 }
 

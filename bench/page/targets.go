@@ -11,11 +11,13 @@ import (
 )
 
 // targets lists the least throughput wanted of an engine relative to a peer.
+// A row without a ratio is only shown.
 var targets = []struct {
 	engine, workload, other string
 	ratio                   float64
 }{
 	{"holdfast", "one", "floor-rename", 0.7},
+	{"holdfast", "one", "floor-object", 0},
 	{"holdfast", "64", "goqite", 10},
 	{"holdfast", "256", "redis", 1},
 	{"holdfast", "batch", "goqite", 4},
@@ -40,15 +42,24 @@ func (r Report) targets(w io.Writer) {
 		if own == nil || other == nil {
 			continue
 		}
-		verdict := "met"
-		if ratio(own, other, rate).Median < target.ratio {
-			verdict = "**missed**"
+		cells := []string{own.Peer.Engine, result.Workload.Title, figure(own.median(rate)), other.Peer.Name, speedup(own, other, rate, false)}
+		if target.ratio > 0 {
+			verdict := "met"
+			if ratio(own, other, rate).Median < target.ratio {
+				verdict = "**missed**"
+			}
+			cells = append(cells, fmt.Sprint(target.ratio), verdict)
 		}
-		t.add(own.Peer.Engine, result.Workload.Title, figure(own.median(rate)), other.Peer.Name,
-			speedup(own, other, rate, false), fmt.Sprint(target.ratio), verdict)
+		t.add(cells...)
 	}
 	if len(t.rows) > 0 {
-		fmt.Fprint(w, "## Targets\n\nThe ratio is Holdfast's throughput divided by the other's. The floor is not a queue: it only\nwrites, syncs and renames a file for each call.\n\n")
+		fmt.Fprint(w, `## Targets
+
+The ratio is Holdfast's throughput divided by the other's. The floors are not queues. The first only
+writes, syncs and renames a file for each call. The second also writes and syncs the payload object
+that the file engine's format requires for an enqueue.
+
+`)
 		t.write(w)
 	}
 }

@@ -42,7 +42,9 @@ func Write(w io.Writer, r Report) {
 func writeSummary(w io.Writer, r Report) {
 	r.method(w)
 	r.targets(w)
+	r.latency(w)
 	r.endToEnd(w)
+	r.capacity(w)
 }
 
 func writeDetails(w io.Writer, r Report) {
@@ -55,7 +57,9 @@ func writeDetails(w io.Writer, r Report) {
 	r.v1(w)
 	fmt.Fprint(w, "## Results by workload\n\nA speedup above 1 means that the Holdfast engine did better than the queue in that row,\nand below 1 that it did worse. The range is in parentheses.\n\n")
 	for _, result := range r.Results {
-		result.write(w)
+		if result.Workload.Rate == 0 { // the summary has the latencies
+			result.write(w)
+		}
 	}
 	r.configurations(w)
 }
@@ -84,7 +88,8 @@ When comparing queues, the benchmark checks every delivered payload and each que
 It fails if a message is lost, altered or duplicated.
 
 The [full results](../bench/results.md) have every comparison and each queue's configuration.
-[Backlogs](internals/backlogs.md) has Holdfast's costs by backlog shape and size.
+[Backlogs](internals/backlogs.md) has Holdfast's costs by backlog shape and size. The
+[comparison](comparison.md) with River, asynq and BullMQ covers features and guarantees.
 
 `,
 		r.Date.UTC().Format("2006-01-02"), r.Machine, load.PayloadBytes, r.Server, r.Reps, thousands(fmt.Sprint(r.Size.Messages)), r.Size.Limit)
@@ -102,7 +107,7 @@ func (r Report) configurations(w io.Writer) {
 		}
 	}
 	fmt.Fprint(w, `
-The floor and the reference are not queues. They only make each call's bytes durable, with all
+The floors and the log append are not queues. They only make each call's bytes durable, with all
 concurrent callers in one write. A message takes three writes, or two if ack and claim are combined.
 `)
 }

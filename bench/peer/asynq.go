@@ -5,6 +5,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/hibiken/asynq"
 	"github.com/redis/go-redis/v9"
@@ -16,7 +17,18 @@ func Asynq() Peer {
 		Key: "asynq", Name: "asynq (Redis)",
 		Config: version("github.com/hibiken/asynq") + " over loopback TCP with a connection per goroutine, " +
 			"`TaskCheckInterval` 1 ms and no retention. Its worker claims one task at a time at any concurrency.",
-		Open: openAsynq, HasWorker: true, Only: endToEnd, Missing: redisMissing(),
+		Tuned:     "polls every 1 ms",
+		Open:      func(ctx context.Context, dir string) (Queue, error) { return openAsynq(ctx, dir, pollInterval) },
+		HasWorker: true, HasListener: true, Only: workerOnly, Missing: redisMissing(),
+	}
+}
+
+// AsynqDefault returns a peer for asynq with its default settings.
+func AsynqDefault() Peer {
+	return Peer{
+		Key: "asynq-default", Name: Asynq().Name,
+		Open:        func(ctx context.Context, dir string) (Queue, error) { return openAsynq(ctx, dir, 0) },
+		HasListener: true, Only: latencyOnly, Missing: redisMissing(),
 	}
 }
 
@@ -24,15 +36,16 @@ type asynqQueue struct {
 	*redisServer
 	pool   *redis.Client
 	client *asynq.Client
+	poll   time.Duration // zero selects the default
 }
 
-func openAsynq(ctx context.Context, dir string) (Queue, error) {
+func openAsynq(ctx context.Context, dir string, poll time.Duration) (Queue, error) {
 	s, err := connectRedis(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	pool := redis.NewClient(&redis.Options{Addr: s.addr(), PoolSize: poolSize})
-	return &asynqQueue{s, pool, asynq.NewClientFromRedisClient(pool)}, nil
+	return &asynqQueue{s, pool, asynq.NewClientFromRedisClient(pool), poll}, nil
 }
 
 func (q *asynqQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
@@ -48,19 +61,31 @@ func (q *asynqQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
 
 func (q *asynqQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
 	in := newInbox(t)
-	server := asynq.NewServerFromRedisClient(q.pool, asynq.Config{
-		Concurrency: t.Concurrency, TaskCheckInterval: pollInterval, LogLevel: asynq.WarnLevel,
-	})
-	err := server.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
-		in.add(task.Payload())
-		return nil
-	}))
+	stop, err := q.Listen(ctx, t.Concurrency, in.add)
 	if err != nil {
 		return nil, err
 	}
 	err = in.run(ctx, q, nil)
-	server.Shutdown()
+	err = errors.Join(err, stop())
 	return in.payloads, err
+}
+
+func (q *asynqQueue) Listen(_ context.Context, concurrency int, handle func([]byte)) (func() error, error) {
+	pool := redis.NewClient(&redis.Options{Addr: q.addr(), PoolSize: poolSize})
+	server := asynq.NewServerFromRedisClient(pool, asynq.Config{
+		Concurrency: concurrency, TaskCheckInterval: q.poll, LogLevel: asynq.WarnLevel,
+	})
+	err := server.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
+		handle(task.Payload())
+		return nil
+	}))
+	if err != nil {
+		return nil, errors.Join(err, pool.Close())
+	}
+	return func() error {
+		server.Shutdown()
+		return pool.Close()
+	}, nil
 }
 
 func (q *asynqQueue) Unacked(ctx context.Context) (int, error) {

@@ -17,8 +17,9 @@ var bullScript string
 // BullMQ returns a peer for BullMQ, which .ci/npm installs under pkg.
 func BullMQ(pkg string) Peer {
 	p := Peer{
-		Key: "bullmq", Name: "BullMQ (Redis)", HasWorker: true, Only: endToEnd, Missing: redisMissing(),
-		Open: func(ctx context.Context, dir string) (Queue, error) { return openBull(ctx, pkg, dir) },
+		Key: "bullmq", Name: "BullMQ (Redis)", HasWorker: true, HasListener: true, Only: workerOnly, Missing: redisMissing(),
+		Tuned: "keeps no completed jobs or events",
+		Open:  func(ctx context.Context, dir string) (Queue, error) { return openBull(ctx, pkg, dir, "tuned") },
 	}
 	var installed struct{ Version string }
 	text, err := os.ReadFile(filepath.Join(pkg, "bullmq/node_modules/bullmq/package.json"))
@@ -26,8 +27,17 @@ func BullMQ(pkg string) Peer {
 		p.Missing = "not installed; see -package"
 	}
 	p.Config = "bullmq " + installed.Version + " on ioredis over loopback TCP, retaining neither completed jobs nor events. " +
-		"The producers and the worker share one Node process. Payloads pass to and from it outside the timed interval."
+		"The producers and the worker share one Node process. End to end, payloads pass to and from it outside the timed interval."
 	return p
+}
+
+// BullMQDefault returns a peer for BullMQ with its default settings.
+func BullMQDefault(pkg string) Peer {
+	tuned := BullMQ(pkg)
+	return Peer{
+		Key: "bullmq-default", Name: tuned.Name, HasListener: true, Only: latencyOnly, Missing: tuned.Missing,
+		Open: func(ctx context.Context, dir string) (Queue, error) { return openBull(ctx, pkg, dir, "default") },
+	}
 }
 
 type bullQueue struct {
@@ -35,7 +45,8 @@ type bullQueue struct {
 	node *node
 }
 
-func openBull(ctx context.Context, pkg, dir string) (Queue, error) {
+// openBull opens the queue that is named after its settings in calls.mjs.
+func openBull(ctx context.Context, pkg, dir, settings string) (Queue, error) {
 	s, err := connectRedis(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -45,7 +56,7 @@ func openBull(ctx context.Context, pkg, dir string) (Queue, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	q := &bullQueue{s, n}
-	if err := n.roundTrip(nodeCall{Op: "open", Name: queueName, Port: s.port}, nil); err != nil {
+	if err := n.roundTrip(nodeCall{Op: "open", Name: settings, Port: s.port}, nil); err != nil {
 		return nil, errors.Join(err, q.Close())
 	}
 	return q, nil
@@ -65,6 +76,12 @@ func (q *bullQueue) Work(ctx context.Context, t Trial) (delivered [][]byte, err 
 		err = q.node.roundTrip(nodeCall{Op: "stop"}, &delivered)
 	}
 	return delivered, errors.Join(err, ctx.Err())
+}
+
+func (q *bullQueue) Listen(_ context.Context, concurrency int, handle func([]byte)) (func() error, error) {
+	q.node.onDelivery.Store(&handle)
+	stop := func() error { return q.node.roundTrip(nodeCall{Op: "stop"}, nil) }
+	return stop, q.node.roundTrip(nodeCall{Op: "listen", Concurrency: concurrency}, nil)
 }
 
 func (q *bullQueue) Unacked(context.Context) (n int, err error) {

@@ -18,7 +18,7 @@ func Holdfast() Peer {
 	return Peer{
 		Key: "holdfast", Name: "Holdfast file", Engine: "file",
 		Config: "Package v2 with default options. On every engine, package worker has its defaults, without logging.",
-		Open:   openFile, HasWorker: true,
+		Open:   openFile, HasWorker: true, HasListener: true,
 	}
 }
 
@@ -32,7 +32,7 @@ func openFile(ctx context.Context, dir string) (Queue, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &fileEngine{holdfastQueue{s}, s}, nil
+	return &fileEngine{holdfastQueue{s, s.Dir()}, s}, nil
 }
 
 func (q *fileEngine) Verify(ctx context.Context) error {
@@ -47,8 +47,8 @@ func (q *fileEngine) StateFile() string {
 func HoldfastSQLite() Peer {
 	return Peer{
 		Key: "holdfast-sqlite", Name: "Holdfast SQLite", Engine: "SQLite",
-		Config: "Package engine/sqlite on " + sqliteDriver + ", as package storeurl opens it. Producers and worker share one Store, as on the file engine.",
-		Open:   openSQLiteEngine, HasWorker: true,
+		Config: "Package engine/sqlite on " + sqliteDriver + ", as package storeurl opens it. End to end, producers and worker share one Store, as on the file engine.",
+		Open:   openSQLiteEngine, HasWorker: true, HasListener: true,
 	}
 }
 
@@ -58,11 +58,12 @@ type sqliteEngine struct {
 }
 
 func openSQLiteEngine(ctx context.Context, dir string) (Queue, error) {
-	s, err := storeurl.OpenOrCreate(ctx, "sqlite:"+filepath.Join(dir, "queue.db"), nil)
+	url := "sqlite:" + filepath.Join(dir, "queue.db")
+	s, err := storeurl.OpenOrCreate(ctx, url, nil)
 	if err != nil {
 		return nil, err
 	}
-	return &sqliteEngine{holdfastQueue{s}, s.(*sqlite.Store)}, nil
+	return &sqliteEngine{holdfastQueue{s, url}, s.(*sqlite.Store)}, nil
 }
 
 // HoldfastRedis returns a peer for the Redis engine.
@@ -71,8 +72,8 @@ func HoldfastRedis() Peer {
 		Key: "holdfast-redis", Name: "Holdfast Redis", Engine: "Redis",
 		Config: "Package engine/redis over loopback TCP with default options. " +
 			"The worker opens its own Store, so enqueues never share a script with claims and acks.",
-		Open: openRedisEngine, HasWorker: true, Missing: redisMissing(),
-		Only: append([]string{"one", "64", "256", "batch", "four", "1k", "10k", "100k", "cpu", "cpu-64"}, endToEnd...),
+		Open: openRedisEngine, HasWorker: true, HasListener: true, Missing: redisMissing(),
+		Only: append([]string{"one", "64", "256", "batch", "four", "sixteen", "1k", "100k", "cpu", "cpu-64"}, workerOnly...),
 	}
 }
 
@@ -87,15 +88,21 @@ func openRedisEngine(ctx context.Context, dir string) (Queue, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := redis.OpenOrCreate(ctx, "redis://"+server.addr(), nil)
+	return openRedisStore(ctx, server, "")
+}
+
+// openRedisStore opens the store on server, which it closes after an error.
+func openRedisStore(ctx context.Context, server *redisServer, query string) (Queue, error) {
+	url := "redis://" + server.addr() + query
+	s, err := redis.OpenOrCreate(ctx, url, nil)
 	if err != nil {
 		return nil, errors.Join(err, server.Close())
 	}
-	return &redisEngine{holdfastQueue{s}, s, server}, nil
+	return &redisEngine{holdfastQueue{s, url}, s, server}, nil
 }
 
 func (q *redisEngine) Work(ctx context.Context, t Trial) ([][]byte, error) {
-	s, err := redis.Open(ctx, "redis://"+q.addr(), nil)
+	s, err := redis.Open(ctx, q.url, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 // A floor does one durable write per call and keeps its queue in memory. It is
 // a lower bound on the cost of any queue that commits the same way.
 type floor struct {
-	durable func(p []byte) error // writes and syncs p
+	durable func(p []byte, enqueue bool) error // writes and syncs a call's payloads
 	close   func() error
 
 	mu      sync.Mutex
@@ -18,19 +18,19 @@ type floor struct {
 	claimed int
 }
 
-func (f *floor) write(payloads [][]byte) error {
+func (f *floor) write(payloads [][]byte, enqueue bool) error {
 	var all []byte
 	for _, p := range payloads {
 		all = append(all, p...)
 	}
-	return f.durable(all)
+	return f.durable(all, enqueue)
 }
 
 func (f *floor) Enqueue(_ context.Context, payloads ...[]byte) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.pending = append(f.pending, payloads...)
-	return f.write(payloads)
+	return f.write(payloads, true)
 }
 
 func (f *floor) Claim(ctx context.Context, n int) ([]Claim, error) {
@@ -54,7 +54,7 @@ func (f *floor) AckAndClaim(_ context.Context, claims []Claim, n int) ([]Claim, 
 	for i, p := range taken {
 		got[i].Payload = p
 	}
-	return got, f.write(append(payloadsOf(claims), taken...))
+	return got, f.write(append(payloadsOf(claims), taken...), false)
 }
 
 func payloadsOf(claims []Claim) (payloads [][]byte) {

@@ -19,7 +19,7 @@ func FloorAppend() Peer {
 			if err != nil {
 				return nil, err
 			}
-			return &floor{close: f.Close, durable: func(p []byte) error {
+			return &floor{close: f.Close, durable: func(p []byte, _ bool) error {
 				if _, err := f.Write(p); err != nil {
 					return err
 				}

@@ -13,7 +13,7 @@ import (
 func FloorRename() Peer {
 	return Peer{
 		Key: "floor-rename", Name: "floor: rename commit",
-		Config: "Each call writes a temporary file, fsyncs it, renames it and fsyncs the directory. This is the minimum cost of Holdfast's commit protocol.",
+		Config: "Each call writes a temporary file, fsyncs it, renames it and fsyncs the directory. This is the minimum cost of a commit by rename.",
 		Floor:  true,
 		Open: func(_ context.Context, dir string) (Queue, error) {
 			d, err := os.Open(dir)
@@ -21,7 +21,7 @@ func FloorRename() Peer {
 				return nil, err
 			}
 			temp, name := filepath.Join(dir, "temp"), filepath.Join(dir, "state")
-			return &floor{close: d.Close, durable: func(p []byte) error {
+			return &floor{close: d.Close, durable: func(p []byte, _ bool) error {
 				if err := writeSynced(temp, p); err != nil {
 					return err
 				}

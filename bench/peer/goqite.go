@@ -7,9 +7,11 @@ import (
 	"database/sql"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"strings"
 
 	_ "github.com/mattn/go-sqlite3"
 	"maragu.dev/goqite"
@@ -29,8 +31,9 @@ func Goqite() Peer {
 }
 
 type goqiteQueue struct {
-	db *sql.DB
-	q  *goqite.Queue
+	dir string
+	db  *sql.DB
+	q   *goqite.Queue
 }
 
 // openDB opens the database of goqite or River and reads its settings back.
@@ -62,7 +65,11 @@ func openGoqite(ctx context.Context, dir string) (Queue, error) {
 		db.Close()
 		return nil, err
 	}
-	return &goqiteQueue{db, goqite.New(goqite.NewOpts{DB: db, Name: queueName, Timeout: lease})}, nil
+	return &goqiteQueue{dir, db, newGoqite(db)}, nil
+}
+
+func newGoqite(db *sql.DB) *goqite.Queue {
+	return goqite.New(goqite.NewOpts{DB: db, Name: queueName, Timeout: lease})
 }
 
 func goqiteTables(ctx context.Context, db *sql.DB) error {
@@ -83,6 +90,13 @@ func goqiteTables(ctx context.Context, db *sql.DB) error {
 // because the module does not embed it.
 func goqiteSchema() (string, error) {
 	source, _ := runtime.FuncForPC(reflect.ValueOf(goqite.New).Pointer()).FileLine(0)
+	if !filepath.IsAbs(source) { // built with -trimpath
+		cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
+		if err != nil {
+			return "", fmt.Errorf("finding the module cache: %w", err)
+		}
+		source = filepath.Join(strings.TrimSpace(string(cache)), source)
+	}
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(source), "schema_sqlite.sql"))
 	if err != nil {
 		return "", fmt.Errorf("reading goqite's schema from the module cache: %w", err)

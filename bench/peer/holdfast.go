@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -21,7 +22,10 @@ const (
 )
 
 // A holdfastQueue adapts any engine.
-type holdfastQueue struct{ store queue.Store }
+type holdfastQueue struct {
+	store queue.Store
+	url   string // opens another handle
+}
 
 func (q *holdfastQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
 	if len(payloads) == 1 {
@@ -103,20 +107,37 @@ func (q *holdfastQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
 // work enqueues through q and runs package worker on consumer.
 func (q *holdfastQueue) work(ctx context.Context, t Trial, consumer queue.Store) ([][]byte, error) {
 	in := newInbox(t)
-	handle := func(_ context.Context, m *queue.Received[json.RawMessage]) error {
-		in.add(m.Payload)
+	stop := startWorker(ctx, consumer, t.Concurrency, in.add)
+	err := in.run(ctx, q, nil)
+	err = errors.Join(err, stop())
+	return in.payloads, err
+}
+
+func (q *holdfastQueue) Listen(ctx context.Context, concurrency int, handle func([]byte)) (func() error, error) {
+	consumer, err := storeurl.Open(ctx, q.url, nil)
+	if err != nil {
+		return nil, err
+	}
+	stop := startWorker(ctx, consumer, concurrency, handle)
+	return func() error { return errors.Join(stop(), consumer.Close()) }, nil
+}
+
+// startWorker runs package worker until stop is called.
+func startWorker(ctx context.Context, s queue.Store, concurrency int, handle func([]byte)) (stop func() error) {
+	handler := func(_ context.Context, m *queue.Received[json.RawMessage]) error {
+		handle(m.Payload)
 		return nil
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	ctx, stop := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	var g errgroup.Group
 	g.Go(func() error {
-		return worker.Run(ctx, queue.New[json.RawMessage](consumer, queueName), handle,
-			worker.Options{Concurrency: t.Concurrency, Logger: slog.New(slog.DiscardHandler)})
+		return worker.Run(ctx, queue.New[json.RawMessage](s, queueName), handler,
+			worker.Options{Concurrency: concurrency, Logger: slog.New(slog.DiscardHandler)})
 	})
-	err := in.run(ctx, q, nil)
-	stop()
-	err = errors.Join(err, g.Wait())
-	return in.payloads, err
+	return func() error {
+		cancel()
+		return g.Wait()
+	}
 }
 
 func (q *holdfastQueue) Close() error { return q.store.Close() }

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -36,6 +37,8 @@ type nodeResponse struct {
 	N      uint64          `json:"n"`
 	Result json.RawMessage `json:"result"`
 	Error  string          `json:"error"`
+
+	Delivery []byte `json:"delivery"` // set in a line that answers no request
 }
 
 // A node is a Node process running node.mjs. Calls may be concurrent.
@@ -43,6 +46,8 @@ type node struct {
 	cmd   *exec.Cmd
 	stdin io.WriteCloser
 	ended chan struct{} // closed when listen returns
+
+	onDelivery atomic.Pointer[func([]byte)] // set before the script may deliver
 
 	mu      sync.Mutex
 	n       uint64
@@ -86,6 +91,10 @@ func (p *node) listen(lines io.Reader) {
 	for {
 		var a nodeResponse
 		err := d.Decode(&a)
+		if a.Delivery != nil {
+			(*p.onDelivery.Load())(a.Delivery)
+			continue
+		}
 		p.mu.Lock()
 		if err != nil {
 			for _, c := range p.waiting {

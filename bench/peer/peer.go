@@ -12,8 +12,11 @@ import (
 	"time"
 )
 
-// withoutCgo is the skip reason for peers that need cgo.
-const withoutCgo = "built without cgo"
+// Skip reasons that follow from a choice of build or server.
+const (
+	withoutCgo     = "built without cgo"
+	withoutWaitAOF = "needs Valkey or Redis 7.2"
+)
 
 // A Peer describes a queue implementation to benchmark.
 type Peer struct {
@@ -41,15 +44,19 @@ type Peer struct {
 	// peer.
 	Engine string
 
+	// Tuned describes the settings that shorten the peer's latency, if any.
+	Tuned string
+
 	// Only, if set, lists the keys of the workloads to run.
 	Only []string
 
-	HasWorker  bool // the queue is a Worker
-	Floor      bool // only writes and syncs; concurrent callers form one batch
-	OneProcess bool // cannot be shared between processes
-	NoBatch    bool // has no batch calls
-	MinWorkers int  // skip workloads with fewer goroutines
-	MaxDepth   int  // largest practical backlog; zero means no limit
+	HasWorker   bool // the queue is a Worker
+	HasListener bool // the queue is a Listener
+	Floor       bool // only writes and syncs; concurrent callers form one batch
+	OneProcess  bool // cannot be shared between processes
+	NoBatch     bool // has no batch calls
+	MinWorkers  int  // skip workloads with fewer goroutines
+	MaxDepth    int  // largest practical backlog; zero means no limit
 }
 
 // A Queue is an open peer. It is safe for concurrent use. Each mutation is one
@@ -132,15 +139,15 @@ func All(npm string) []Peer {
 	return []Peer{
 		Holdfast(),
 		{
-			Key: Control, Name: "Holdfast file (A/A control)", Open: openFile, HasWorker: true,
+			Key: Control, Name: "Holdfast file (A/A control)", Open: openFile, HasWorker: true, HasListener: true,
 			Config: "The same configuration, measured a second time.",
 		},
-		{Key: Single, Name: "Holdfast file, one process", Open: openFile, Only: []string{"two", "four"}},
-		HoldfastSQLite(), Goqite(), River(),
-		HoldfastRedis(), Asynq(), BullMQ(npm), Redis(),
+		{Key: Single, Name: "Holdfast file, one process", Open: openFile, Only: []string{"four"}},
+		HoldfastSQLite(), Goqite(), GoqiteJobs(), GoqiteJobsDefault(), River(), RiverDefault(),
+		HoldfastRedis(), HoldfastReplicated(), Asynq(), AsynqDefault(), BullMQ(npm), BullMQDefault(npm), Redis(),
 		Bolt(), BoltBatch("bolt-batch", "with defaults", 0, 0), BoltBatch("bolt-64", "of 64", 64, 0),
 		BoltBatch("bolt-256", "of 256", 256, 256), Npm(npm),
-		FloorRename(), FloorAppend(),
+		FloorRename(), FloorObject(), FloorAppend(), DirectCall(), NodePipe(npm),
 	}
 }
 

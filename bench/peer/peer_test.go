@@ -31,7 +31,7 @@ func forEachPeer(t *testing.T, match func(Peer) bool, f func(t *testing.T, p Pee
 		}
 		t.Run(p.Key, func(t *testing.T) {
 			if p.Missing != "" {
-				if p.Missing == withoutCgo { // a build choice, not a missing tool
+				if p.Missing == withoutCgo || p.Missing == withoutWaitAOF { // a choice, not a missing tool
 					t.Skip(p.Missing)
 				}
 				testrun.Skip(t, p.Missing)
@@ -41,7 +41,7 @@ func forEachPeer(t *testing.T, match func(Peer) bool, f func(t *testing.T, p Pee
 	}
 }
 
-func isClaimer(p Peer) bool { return !slices.Equal(p.Only, endToEnd) }
+func isClaimer(p Peer) bool { return p.Only == nil || slices.Contains(p.Only, "one") }
 
 func open(t *testing.T, p Peer, dir string) Queue {
 	t.Helper()
@@ -192,6 +192,28 @@ func TestWork(t *testing.T) {
 			t.Fatal(err)
 		}
 		unacked(len(want))
+	})
+}
+
+// TestListen checks that a worker on another handle receives and acks a message.
+func TestListen(t *testing.T) {
+	forEachPeer(t, func(p Peer) bool { return p.HasListener }, func(t *testing.T, p Peer) {
+		t.Parallel() // some peers poll once a second
+		ctx, q := t.Context(), open(t, p, t.TempDir())
+		defer q.Close()
+		got := make(chan []byte, 1)
+		stop, err := q.(Listener).Listen(ctx, 2, func(p []byte) { got <- p })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := q.Enqueue(ctx, text(1)); err != nil {
+			t.Error(err)
+		} else if p := <-got; !bytes.Equal(p, text(1)) {
+			t.Errorf("got %q, want %q", p, text(1))
+		}
+		if err := errors.Join(AwaitEmpty(ctx, q), stop()); err != nil {
+			t.Error(err)
+		}
 	})
 }
 

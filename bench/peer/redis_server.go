@@ -58,6 +58,8 @@ type redisServer struct {
 	pid  int
 	port string
 	cmd  *exec.Cmd // nil if the server was already running
+
+	replicas []*redisServer
 }
 
 // connectRedis connects to the server in dir's parent, starting it if needed.
@@ -151,7 +153,13 @@ func (s *redisServer) readSettings(ctx context.Context) error {
 
 func (s *redisServer) addr() string { return "127.0.0.1:" + s.port }
 
-func (s *redisServer) Processes() []int { return []int{s.pid} }
+func (s *redisServer) Processes() []int {
+	pids := []int{s.pid}
+	for _, replica := range s.replicas {
+		pids = append(pids, replica.pid)
+	}
+	return pids
+}
 
 func (s *redisServer) ServerCPU(ctx context.Context) (time.Duration, error) {
 	info := s.c.InfoMap(ctx, "cpu")
@@ -172,8 +180,12 @@ func (s *redisServer) ServerMemory(ctx context.Context) (int64, error) {
 
 // Close disconnects, and stops the server if this connection started it.
 func (s *redisServer) Close() error {
-	if s.cmd == nil {
-		return s.c.Close()
+	err := s.c.Close()
+	for _, replica := range s.replicas {
+		err = errors.Join(err, replica.Close())
 	}
-	return errors.Join(s.c.Close(), s.cmd.Process.Signal(syscall.SIGTERM), s.cmd.Wait())
+	if s.cmd == nil {
+		return err
+	}
+	return errors.Join(err, s.cmd.Process.Signal(syscall.SIGTERM), s.cmd.Wait())
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riversqlite"
@@ -22,7 +23,18 @@ func River() Peer {
 			"`FetchCooldown` and `FetchPollInterval` are 1 ms, the minimum, which limits one handler to 1,000 messages/s. " +
 			"River records completions in background batches; the benchmark stops the client to flush the last one. " +
 			"Completed jobs are deleted between trials, untimed.",
-		Open: openRiver, HasWorker: true, Only: endToEnd,
+		Tuned:     "polls every 1 ms",
+		Open:      func(ctx context.Context, dir string) (Queue, error) { return openRiver(ctx, dir, pollInterval) },
+		HasWorker: true, HasListener: true, Only: workerOnly,
+	}
+}
+
+// RiverDefault returns a peer for River with its default settings.
+func RiverDefault() Peer {
+	return Peer{
+		Key: "river-default", Name: River().Name,
+		Open:        func(ctx context.Context, dir string) (Queue, error) { return openRiver(ctx, dir, 0) },
+		HasListener: true, Only: latencyOnly,
 	}
 }
 
@@ -31,16 +43,18 @@ type riverArgs struct{ json.RawMessage }
 func (riverArgs) Kind() string { return queueName }
 
 type riverQueue struct {
+	dir    string
+	poll   time.Duration // zero selects the defaults
 	db     *sql.DB
 	client *river.Client[*sql.Tx]
 }
 
-func openRiver(ctx context.Context, dir string) (Queue, error) {
+func openRiver(ctx context.Context, dir string, poll time.Duration) (Queue, error) {
 	db, err := openDB(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
-	q := &riverQueue{db: db}
+	q := &riverQueue{dir: dir, poll: poll, db: db}
 	m, err := rivermigrate.New(riversqlite.New(db), nil)
 	if err == nil {
 		_, err = m.Migrate(ctx, rivermigrate.DirectionUp, nil)
@@ -63,23 +77,41 @@ func (q *riverQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
 	return err
 }
 
-func (q *riverQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
-	in := newInbox(t)
+// startWorker starts a client that works jobs through db.
+func (q *riverQueue) startWorker(ctx context.Context, db *sql.DB, concurrency int, handle func([]byte)) (*river.Client[*sql.Tx], error) {
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, job *river.Job[riverArgs]) error {
-		in.add(job.Args.RawMessage)
+		handle(job.Args.RawMessage)
 		return nil
 	}))
-	client, err := river.NewClient(riversqlite.New(q.db), &river.Config{
+	client, err := river.NewClient(riversqlite.New(db), &river.Config{
 		Workers:           workers,
-		Queues:            map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: t.Concurrency}},
-		FetchCooldown:     pollInterval,
-		FetchPollInterval: pollInterval,
+		Queues:            map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: concurrency}},
+		FetchCooldown:     q.poll,
+		FetchPollInterval: q.poll,
 		Logger:            slog.New(slog.DiscardHandler),
 	})
-	if err == nil {
-		err = client.Start(ctx)
+	if err != nil {
+		return nil, err
 	}
+	return client, client.Start(ctx)
+}
+
+func (q *riverQueue) Listen(ctx context.Context, concurrency int, handle func([]byte)) (func() error, error) {
+	db, err := openDB(ctx, q.dir)
+	if err != nil {
+		return nil, err
+	}
+	client, err := q.startWorker(ctx, db, concurrency, handle)
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return func() error { return errors.Join(client.Stop(context.WithoutCancel(ctx)), db.Close()) }, nil
+}
+
+func (q *riverQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
+	in := newInbox(t)
+	client, err := q.startWorker(ctx, q.db, t.Concurrency, in.add)
 	if err != nil {
 		return nil, err
 	}

@@ -28,8 +28,19 @@ type Trial struct {
 	Measure func(f func() error) error
 }
 
-// endToEnd lists the workloads that need only a Worker.
-var endToEnd = []string{"worker", "worker-64"}
+// A Listener is a Queue whose library's worker can run on a handle of its own.
+type Listener interface {
+	// Listen starts a worker that shares no handle or connection with the
+	// queue. Each of its handlers calls handle and succeeds. stop waits for
+	// the worker to end.
+	Listen(ctx context.Context, concurrency int, handle func(payload []byte)) (stop func() error, err error)
+}
+
+// The workloads that need no Claimer.
+var (
+	latencyOnly = []string{"latency"}
+	workerOnly  = []string{"worker", "worker-64", "latency"}
+)
 
 // pollInterval is used by the peers that poll. It is the least River accepts.
 const pollInterval = time.Millisecond
@@ -72,13 +83,22 @@ func (in *inbox) run(ctx context.Context, q Queue, flush func(context.Context) e
 				return err
 			}
 		}
-		for {
-			if n, err := q.Unacked(ctx); n == 0 || err != nil {
-				return err
-			}
-			time.Sleep(pollInterval)
-		}
+		return AwaitEmpty(ctx, q)
 	})
+}
+
+// AwaitEmpty waits until every message of q is acked or ctx ends.
+func AwaitEmpty(ctx context.Context, q Queue) error {
+	for {
+		n, err := q.Unacked(ctx)
+		if n == 0 || err != nil {
+			return err
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("%d messages were not acked: %w", n, context.Cause(ctx))
+		}
+		time.Sleep(pollInterval)
+	}
 }
 
 // parallel divides the payloads among n goroutines, which call f for each.
