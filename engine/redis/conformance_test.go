@@ -71,10 +71,10 @@ func TestWorker(t *testing.T) { workertest.Run(t, engineOn(startServer(t))) }
 func engineOn(server *redistest.Server) func(*testing.T) conformance.Engine {
 	return func(t *testing.T) conformance.Engine {
 		f := newFixture(t, server)
+		f.r.conn.SetPoll(time.Hour) // a poll would hide a missing notification
 		return conformance.Engine{Store: f.Store, Now: f.clock.Now, Advance: func(d time.Duration) {
 			f.clock.Advance(d)
-			// Save the suite's waiters from waiting for their next poll.
-			server.Must(t, "SPUBLISH", f.r.conn.Key("events"), "+mail +spool/out +desk")
+			f.r.conn.Recheck()
 		}}
 	}
 }

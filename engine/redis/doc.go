@@ -93,6 +93,6 @@
 // under a random name.
 //
 // The keys holdfast:{NAME}:op:* hold each client's last reply for a short time.
-// holdfast:{NAME}:barrier is written to wait for replicas. Notifications use the
-// shard channel holdfast:{NAME}:events.
+// holdfast:{NAME}:barrier is written to wait for replicas. Notifications use shard
+// channels whose names start with holdfast:{NAME}:. See lua/wake.lua.
 package redis

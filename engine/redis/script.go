@@ -18,7 +18,7 @@ const (
 	sharedFiles = `tx record index tables keys slot schedule lease enqueue claim settle checkpoint
 		meta note failed reap remove outcome unique limit group list history`
 	privateFiles = `cancel flow expire turn pause periodic clock status blocker facts
-		retain finished check transfer salvage store_change store`
+		retain finished check transfer salvage wake store_change store`
 )
 
 // script returns the state machine.

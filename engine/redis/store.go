@@ -112,6 +112,7 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 		return nil, fmt.Errorf("%s: %w", config, err)
 	}
 	probe.id = r.id
+	c.OnHandOver(r.handOver)
 	return s, nil
 }
 

@@ -7,20 +7,26 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/engine/redis/internal/conn"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
-// Each commit publishes its events, separated by spaces. An event is one of these
-// marks and a name. Every queue that the commit changed has one of the first three.
+// Each commit publishes the queues that it changed to conn.Events, separated by
+// spaces and each after one of these marks.
 const (
-	hasWork     = "+" // the queue has a ready or scheduled message, or a new tick
-	limited     = "-" // it has such a message, but a limit holds it back as before
-	noWork      = "="
-	interrupted = "!" // a claim in the queue was cancelled, or ended without its receipt
-	ended       = "#" // the name is a generation that someone may wait for
+	hasWork = "+" // the queue has a ready or scheduled message
+	noWork  = "="
 )
+
+// pollUnannounced is how often a waiter checks for a change that has no notification.
+const pollUnannounced = time.Second
+
+// The other topics are those of lua/wake.lua. The empty name stands for any queue.
+func (r *runner) dueTopic(name string) string         { return r.id + " due " + name + " " }
+func (r *runner) interruptedTopic(name string) string { return r.id + " interrupted " + name }
+func (r *runner) endedTopic(generation string) string { return r.id + " ended " + generation }
 
 // notificationFilter returns a filter for the notifications about the named queues, or
 // about any, that have one of the marks.
@@ -44,10 +50,10 @@ func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, er
 	}
 	marks := noWork
 	if o.Message != "" || o.IgnoreScheduled {
-		marks += hasWork + limited
+		marks += hasWork
 	}
 	var last scanStep
-	err := s.r.conn.Wait(ctx, notificationFilter(o.Queues, marks), func() (done bool, _ time.Duration, err error) {
+	err := s.r.conn.Wait(ctx, []string{conn.Events}, notificationFilter(o.Queues, marks), func() (done bool, _ time.Duration, err error) {
 		// Read the other queues only when the one that was busy is complete.
 		if last.Found != "" {
 			one := o
@@ -67,13 +73,27 @@ func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, er
 	return last.Status, nil
 }
 
-// WaitDue implements queue.Store.
+// dueOptions is the argument of the script's call due.
+type dueOptions struct {
+	Queues []string
+	Seat   string
+}
+
+// WaitDue implements queue.Store. A message wakes about one waiting call among
+// all handles. If that call is not followed by a claim, another one is woken.
 func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
 	if err := checkQueues(queues); err != nil {
 		return err
 	}
-	return s.r.conn.Wait(ctx, notificationFilter(queues, hasWork), func() (done bool, again time.Duration, _ error) {
-		all, err := s.r.scan(ctx, "due", queues, false)
+	var lines []string
+	for _, name := range queues {
+		lines = append(lines, s.r.dueTopic(name))
+	}
+	if len(queues) == 0 {
+		lines = append(lines, s.r.dueTopic(""))
+	}
+	return s.r.conn.WaitInLine(ctx, lines, func(seat string) (done bool, again time.Duration, _ error) {
+		all, err := s.r.scan(ctx, "due", dueOptions{queues, seat}, false)
 		if all.Next != 0 {
 			again = max(time.UnixMilli(all.Next).Sub(time.UnixMilli(all.Now)), time.Millisecond)
 		}
@@ -81,12 +101,28 @@ func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
 	})
 }
 
+// handOver notifies other waiters about the work and the times of the lines. If
+// it fails, their polls find the work.
+func (r *runner) handOver(ctx context.Context, lines []string) {
+	names := make([]string, len(lines))
+	for i, line := range lines {
+		names[i] = strings.Split(line, " ")[2]
+	}
+	// A script that only reads may not publish.
+	notifications, _ := query[[]struct{ Channel, Message string }](ctx, r, "handOver", names)
+	for _, n := range notifications {
+		if r.conn.Publish(ctx, n.Channel, n.Message) != nil {
+			return
+		}
+	}
+}
+
 // NextDue implements queue.Store.
 func (s *Store) NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error) {
 	if err := checkQueues(queues); err != nil {
 		return time.Time{}, false, err
 	}
-	all, err := s.r.scan(ctx, "due", queues, false)
+	all, err := s.r.scan(ctx, "due", dueOptions{Queues: queues}, false)
 	if err != nil || all.Next == 0 {
 		return time.Time{}, all.Found != "", err
 	}
@@ -101,17 +137,12 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 		return out, err
 	}
 	ref = out.Ref
-	err = s.r.conn.Wait(ctx, notificationFilter([]string{ref.Generation}, ended), func() (done bool, again time.Duration, err error) {
-		call := core.Call{Name: "outcome", Args: []any{ref}, Result: &out}
+	err = s.r.conn.Wait(ctx, []string{s.r.endedTopic(ref.Generation)}, nil, func() (done bool, again time.Duration, err error) {
 		if out.State.Live() {
-			// If this client cannot end late messages, it waits for one that can.
-			if next, err := core.ExpireLate(ctx, s.r); err == nil {
-				again = next
-			}
-			err = s.r.read(ctx, call, false) // a confirmed read may write
+			out, again, err = s.r.watchOutcome(ctx, ref)
 		}
-		if err == nil && !out.State.Live() {
-			err = s.r.read(ctx, call, true)
+		if err == nil && !out.State.Live() { // only now, because a confirmed read may write
+			err = s.r.read(ctx, core.Call{Name: "outcome", Args: []any{ref}, Result: &out}, true)
 		}
 		return !out.State.Live(), again, err
 	})
@@ -121,19 +152,47 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 	return out, nil
 }
 
+// watchOutcome returns an outcome, and when to check again if no notification
+// comes. It ends the late messages that the outcome may depend on.
+func (r *runner) watchOutcome(ctx context.Context, ref queue.Ref) (_ queue.Outcome, again time.Duration, _ error) {
+	w, err := query[struct {
+		Outcome     queue.Outcome
+		Now, Expiry int64
+		Announced   bool
+	}](ctx, r, "watchOutcome", ref)
+	switch {
+	case w.Expiry > w.Now:
+		again = time.UnixMilli(w.Expiry).Sub(time.UnixMilli(w.Now))
+	case w.Expiry != 0:
+		// If this client cannot end late messages, it waits for one that can.
+		if core.ExpireLate(ctx, r) == nil {
+			again = time.Millisecond
+		}
+	}
+	if !w.Announced {
+		again = min(cmp.Or(again, pollUnannounced), pollUnannounced)
+	}
+	return w.Outcome, again, err
+}
+
 // WaitCancelled implements queue.Store. It takes up to a second to notice a claim
 // that was settled with its own receipt.
 func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (out []queue.Receipt, err error) {
 	if err := core.CheckReceipts(receipts); err != nil {
 		return nil, err
 	}
-	names := make([]string, len(receipts))
-	for i, r := range receipts {
-		names[i] = r.Queue
+	var topics []string
+	generations := map[string]bool{"*": true} // which stands for all of a queue
+	for _, r := range receipts {
+		topics = append(topics, s.r.interruptedTopic(r.Queue))
+		generations[r.Generation] = true
 	}
-	err = s.r.conn.Wait(ctx, notificationFilter(names, interrupted), func() (done bool, _ time.Duration, err error) {
+	match := func(message string) bool {
+		return slices.ContainsFunc(strings.Fields(message), func(g string) bool { return generations[g] })
+	}
+	err = s.r.conn.Wait(ctx, topics, match, func() (done bool, again time.Duration, err error) {
 		out, err = query[[]queue.Receipt](ctx, s.r, "interrupted", receipts)
-		return out != nil, 0, err
+		return out != nil, pollUnannounced, err
 	})
 	return out, err
 }

@@ -179,11 +179,10 @@ func (q *queueTx) awaitTick() {
 
 // Maintenance is the work that is due at the store's time Now.
 type Maintenance struct {
-	Now        int64
-	Next       int64 // of the earliest tick, or 0
-	NextExpiry int64 // earliest NotAfter, or 0
-	Sweep      bool
-	Periodic   []NamedPeriodic // at most maxTicks
+	Now      int64
+	Next     int64 // of the earliest tick, or 0
+	Sweep    bool
+	Periodic []NamedPeriodic // at most maxTicks
 
 	MisdatedTicks  []NamedPeriodic // at most maxTicks
 	MisdatedDelays bool
@@ -192,9 +191,10 @@ type Maintenance struct {
 const maxTicks = 256
 
 func (tx *Tx) maintenance() Maintenance {
-	out := Maintenance{Now: tx.Now.Millis(), Next: tx.nextTick(), NextExpiry: tx.nextExpiry()}
+	out := Maintenance{Now: tx.Now.Millis(), Next: tx.nextTick()}
+	expiry := tx.nextExpiry()
 	out.Sweep = tx.dueEntries(expiryIndex, 1) != nil || tx.dueEntries(drainedIndex, 1) != nil ||
-		out.NextExpiry != 0 && out.NextExpiry <= out.Now
+		expiry != 0 && expiry <= out.Now
 	for _, e := range tx.dueEntries(tickIndex, maxTicks) {
 		out.Periodic = append(out.Periodic, tx.resolvePeriodic(e))
 	}

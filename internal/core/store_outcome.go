@@ -60,18 +60,8 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 	}
 }
 
-// ExpireLate ends the late messages, for an engine with its own WaitOutcome. It
-// returns the time until it should be called again, or 0 if it knows of none.
-func ExpireLate(ctx context.Context, r Runner) (again time.Duration, _ error) {
-	m, err := readMaintenance(ctx, r)
-	switch {
-	case err != nil || m.NextExpiry == 0:
-		return 0, err
-	case m.NextExpiry > m.Now:
-		return time.UnixMilli(m.NextExpiry).Sub(time.UnixMilli(m.Now)), nil
-	}
-	return time.Millisecond, sweep(ctx, r)
-}
+// ExpireLate ends the late messages, for an engine with its own WaitOutcome.
+func ExpireLate(ctx context.Context, r Runner) error { return sweep(ctx, r) }
 
 // CheckReceipts validates the argument of WaitCancelled.
 func CheckReceipts(receipts []queue.Receipt) error {

@@ -20,7 +20,7 @@ function Queue:cancel(id, generation)
     local s = self:slot(id) -- ending the other generation has changed it
     for _, m in ipairs(selected(s, each.Generation)) do
       found, running = true, leased(m)
-      if m.Lease then tx.announce('!', self.name) end
+      if m.Lease then tx.announce('interrupted ' .. self.name, m.Generation) end
       if not running then
         self:finish(id, s, m, 'Cancelled', {State = 'cancelled', Error = 'cancelled'})
       elseif not meta(m).Cancelled then

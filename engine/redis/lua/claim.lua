@@ -97,7 +97,7 @@ end
 -- checkpoint is damaged, it fails the message instead and returns false.
 function Queue:deliver(id, s, o, out)
   local m = copyMessage(s.front)
-  if m.Lease then tx.announce('!', self.name) end
+  if m.Lease then tx.announce('interrupted ' .. self.name, m.Generation) end
   local payload, checkpoint, part, damage = tx.contents(m)
   if damage then
     m.LastError = 'damaged ' .. part .. ': ' .. damage

@@ -43,7 +43,6 @@ function tx.enqueue(name, message, flow)
   m.Key, m.NotBefore, m.Meta = message.Key or '', max(message.NotBefore or 0, tx.after(message.Delay or 0)), x
   q:putSlot(id, s, newSlot(m, s.Claimed))
   if x then q:takeUnique(id, m) end
-  if x and x.NotAfter then tx.announce('+', name) end -- also if it cannot be claimed
   return {Queue = name, ID = id, Generation = m.Generation, Revision = tx.revision()}
 end
 

@@ -34,8 +34,6 @@ function Queue:endIfLate(id, out)
   if tx.late(s.Claimed) then
     out.FailedName, out.NotBefore = self:endLate(id, s, s.Claimed), nil
     out.Expired = not out.FailedName
-  elseif tx.expiring(s.Claimed) then
-    tx.announce('+', self.name)
   end
   return out
 end

@@ -102,6 +102,7 @@ function Queue:putGroup(name, g)
     if g.Expires == 0 then g = NO_GROUP end
   end
   self:writeGroup(name, g)
+  self:mayWake() -- also if only the end of the hold has changed
 end
 
 local function held(g)

@@ -73,12 +73,3 @@ end
 function Queue:allowance()
   return tx.allowance(self.Settings, self.Counts.processing, self.Window)
 end
-
--- stillLimited reports whether the operation need not wake consumers: no slot is
--- free, or they already wait for the time at which the rate allows more.
-function Queue:stillLimited()
-  local allowed, refill = self:allowance()
-  if not refill then return allowed == 0 end
-  local old = setmetatable(decodeQueue(self.stored or EMPTY_QUEUE), Queue)
-  return not old:paused() and old.Counts.ready > 0 and select(2, old:allowance()) == refill
-end

@@ -1,6 +1,10 @@
 local WAIT_RETENTION = 60000
 local EXPIRED_RETENTION = 3600000
 
+local function announced(m)
+  return (meta(m).Awaited or meta(m).Retention) and true or false
+end
+
 -- ended is the part of finish that a queue needs once it is Extended.
 function Queue:ended(id, m, n)
   n.ID, n.Generation, n.EndedAt = id, m.Generation, tx.now
@@ -8,7 +12,7 @@ function Queue:ended(id, m, n)
   if kept and (n.State == 'completed' or n.State == 'cancelled' and leased(m)) then self:recordAttempt(id, m, n.State, '') end
   if not kept and n.State ~= 'failed' then self:discard(m) end
   if not m.Meta then return end
-  if m.Meta.Awaited or m.Meta.Retention then tx.announce('#', m.Generation) end
+  if announced(m) then tx.announce('ended ' .. m.Generation, '') end
   if n.State == 'completed' then
     self:startUniqueWindow(id, m)
   elseif n.State ~= 'failed' or not tx.isRoot(m.Meta) then
@@ -80,6 +84,21 @@ end
 function calls.outcome(ref)
   tx.queue(ref.Queue):catchUp(0)
   return tx.outcome(ref)
+end
+
+-- watchOutcome returns an outcome, and what its waiter needs to know about when to
+-- check again. Any message that expires may be a descendant of a parent.
+function calls.watchOutcome(ref)
+  local out = {Outcome = calls.outcome(ref), Now = tx.now}
+  local m = selected(tx.queue(ref.Queue):slot(ref.ID), ref.Generation)[1]
+  if not m then return out end
+  out.Announced = announced(m)
+  if tx.waiting(m) then
+    out.Expiry = tx.nextExpiry()
+  elseif tx.expiring(m) or not tx.late(m) then
+    out.Expiry = meta(m).NotAfter
+  end
+  return out
 end
 
 function calls.await(ref)

@@ -37,6 +37,5 @@ end
 function calls.resume(name, o)
   local q = tx.writable(name)
   if o.Group ~= '' then return q:putGroup(o.Group, with(q:group(o.Group), {Paused = false, Pause = NO_PAUSE})) end
-  if q:paused() and q.Extended then tx.announce('+', name) end -- it may have ticks or limits
   q.Paused, q.Pause = false, NO_PAUSE
 end

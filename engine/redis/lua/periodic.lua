@@ -11,7 +11,7 @@ function Queue:putPeriodic(name, p)
   if (old.PlannedAt or 0) > 0 then index('plan '):set(timeKey(old.PlannedAt, self.name, name), false) end
   if (p.PlannedAt or 0) > 0 then index('plan '):set(timeKey(p.PlannedAt, self.name, name), true) end
   self:putNamed('periodic', name, p, 'tick ', 'Next')
-  tx.announce('+', self.name)
+  self:mayWake()
 end
 
 function calls.setPeriodic(queue, name, p)
@@ -79,8 +79,8 @@ function calls.maintenance()
     Sweep = (tx.dueEntries('expiry ', 1)[1] or tx.dueEntries('drained ', 1)[1]) ~= nil,
     MisdatedTicks = {}, MisdatedDelays = tx.misdated('delay ', 1)[1] ~= nil,
   }
-  out.NextExpiry = tx.nextExpiry()
-  if out.NextExpiry and out.NextExpiry <= tx.now then out.Sweep = true end
+  local expiry = tx.nextExpiry()
+  if expiry and expiry <= tx.now then out.Sweep = true end
   for i, e in ipairs(tx.dueEntries('tick ', MAX_TICKS)) do out.Periodic[i] = tx.resolvePeriodic(e) end
   for i, e in ipairs(tx.misdated('plan ', MAX_TICKS)) do out.MisdatedTicks[i] = tx.resolvePeriodic(e) end
   return out

@@ -60,7 +60,7 @@ function Queue:expire(id, s, cause, maxExpiries)
   local out = {Queue = self.name, ID = id, Attempt = m.Attempts, Cause = cause, Expiries = m.Expiries}
   local uncounted = meta(m).UncountedExpiries or 0
   out.UncountedExpiries = uncounted
-  tx.announce('!', self.name)
+  tx.announce('interrupted ' .. self.name, m.Generation)
   out.Cancelled = self:finishIfCancelled(id, s)
   if out.Cancelled then return out end
   self:recordReap(id, s.Claimed, cause)

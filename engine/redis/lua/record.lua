@@ -134,3 +134,10 @@ local function restartsWait(q, a)
   local resumed = not q.Paused and (paused or (a[35] or 0) ~= 0 and q.Pause.Until == 0)
   return q.Counters.Claimed ~= claimed or resumed or claimable == 0 and q.Counts.ready > q.Counts.held
 end
+
+-- mayAddWork reports whether the change from the array a to q may concern a
+-- consumer that waits. It is false for the claims and acks of a plain queue.
+local function mayAddWork(q, a)
+  local paused, removal, ready = a[3], a[7], a[8]
+  return q.Extended or q.Counts.scheduled > 0 or q.Counts.ready > ready or paused or removal ~= ''
+end

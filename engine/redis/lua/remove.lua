@@ -42,7 +42,7 @@ function calls.remove(name, removal)
     set(plainRecord, 'deleted ' .. h.Deletions % DELETIONS_KEPT, {name})
   end
   q.Removal = removal
-  tx.announce('!', name)
+  tx.announce('interrupted ' .. name, '*')
   local _, removed = q:visible()
   return {Removed = removed, Done = calls.continueRemoval(name)}
 end

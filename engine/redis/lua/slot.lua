@@ -45,15 +45,16 @@ function Queue:save()
   self.Revision = revision
   if restartsWait(self, self.stored or EMPTY_QUEUE) then self.WaitingSince = tx.now end
   local hasWork = self.Removal == '' and self.Counts.ready + self.Counts.scheduled > 0
-  local quiet = hasWork and self.Extended and tx.events[self.name] ~= '+' and self:stillLimited()
-  tx.events[self.name] = quiet and '-' or hasWork and '+' or '='
+  tx.events[self.name] = hasWork and '+' or '='
+  if mayAddWork(self, self.stored or EMPTY_QUEUE) then self:mayWake() end
   self.stored, self.touched = not self.deleted and encodeQueue(self), false
   set(queueRecord, 'queue ' .. self.name, self.stored)
 end
 
--- announce adds an event to the commit's notification.
-function tx.announce(mark, name)
-  tx.events[mark .. name] = ''
+-- mayWake has the commit look for waiters of the queue. See wake.lua.
+function Queue:mayWake()
+  tx.toWake = tx.toWake or {}
+  tx.toWake[self.name] = tx.toWake[self.name] or self.stored or EMPTY_QUEUE
 end
 
 -- count increments one of the queue's counters.

@@ -88,30 +88,41 @@ function calls.complete(o, at)
   return step
 end
 
--- due finds a queue in which a claim has work to do.
-function calls.due(names, at)
-  local queues, step = tx.selectQueues(names, at)
+-- hasDueWork reports whether a claim in q has work to do. If not, it lowers
+-- step.Next to the time at which that changes without a commit.
+local function hasDueWork(step, q)
+  local n = q.Counts
+  if q.Removal ~= '' then return false end
+  local expiry = n.expiring > 0 and tx.nextExpiry()
+  if expiry and expiry <= tx.now then return true end
+  noteTime(step, expiry)
+  if q:paused() then
+    noteTime(step, q:pending() + n.periodic > 0 and tx.pauseEnd(q.Pause))
+    return false
+  end
+  local tick, allowed, refill = q:nextTick(), q:allowance()
+  if tick and tick <= tx.now or q:needsCorrection() then return true end
+  noteTime(step, tick)
+  noteTime(step, refill)
+  if allowed == 0 then return false end
+  tx.promoted = 0
+  if n.ready > n.held or q:catchUp(0) > 0 or n.ready > n.held or q:needsReview() then return true end
+  local holdEnd = q:nextHoldEnd()
+  if holdEnd and holdEnd <= tx.now then return true end
+  noteTime(step, holdEnd)
+  noteNextDue(step, q)
+  return false
+end
+
+-- due finds a queue in which a claim has work to do. With a seat, it returns only
+-- the times that this handle must keep.
+function calls.due(o, at)
+  local any = not o.Queues[1]
+  local queues, step = tx.selectQueues(o.Queues, at)
   for _, q in ipairs(queues) do
-    local n = q.Counts
-    local expiry = q.Removal == '' and n.expiring > 0 and tx.nextExpiry()
-    if expiry and expiry <= tx.now then return {Found = q.name} end
-    noteTime(step, expiry)
-    if q.Removal == '' and q:paused() then
-      noteTime(step, q:pending() + n.periodic > 0 and tx.pauseEnd(q.Pause))
-    elseif q.Removal == '' then
-      local tick, allowed, refill = q:nextTick(), q:allowance()
-      if tick and tick <= tx.now or q:needsCorrection() then return {Found = q.name} end
-      noteTime(step, tick)
-      noteTime(step, refill)
-      if allowed > 0 then
-        tx.promoted = 0
-        if n.ready > n.held or q:catchUp(0) > 0 or n.ready > n.held or q:needsReview() then return {Found = q.name} end
-        local holdEnd = q:nextHoldEnd()
-        if holdEnd and holdEnd <= tx.now then return {Found = q.name} end
-        noteTime(step, holdEnd)
-        noteNextDue(step, q)
-      end
-    end
+    local own = {}
+    if hasDueWork(own, q) then return {Found = q.name} end
+    noteTime(step, own.Next and tx.timeFor(any and '' or q.name, o.Seat, own.Next))
   end
   return step
 end

@@ -49,9 +49,7 @@ local function run()
   end
   local changed = tx.writing and undoTop > 0
   if changed then
-    local events = {}
-    for name, event in pairs(tx.events) do events[#events + 1] = event .. name end
-    notify(table.concat(events, ' ')) -- delivered after the script
+    tx.notifyWaiters()
     tx.commit()
   end
   return {results, tx.payloadNames}, changed

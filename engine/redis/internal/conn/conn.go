@@ -36,10 +36,10 @@ type Conn struct {
 	seeds      *seedList     // used in a cluster; shared with the probe
 	sentinels  *watcher      // nil without Sentinel; shared with the probe
 
-	mu      sync.Mutex
-	idle    []operation          // the last operation of each free lane
-	waiters map[*waiter]struct{} // nil until the subscriber has started
-	poll    time.Duration
+	mu   sync.Mutex
+	idle []operation // the last operation of each free lane
+	subs subscriptions
+	poll time.Duration
 }
 
 // Open connects without retrying and without writing. Its errors wrap
@@ -62,6 +62,7 @@ func Open(ctx context.Context, config Config) (*Conn, error) {
 
 // Close waits for the exchanges in progress. Later calls return queue.ErrClosed.
 func (c *Conn) Close() error {
+	c.leaveLines()
 	c.mu.Lock()
 	c.cancel()
 	c.mu.Unlock()

@@ -400,7 +400,7 @@ func TestSubscriberReplacesDroppedConnection(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	checks := 0
-	err := c.Wait(ctx, nil, func() (bool, time.Duration, error) {
+	err := c.Wait(ctx, []string{Events}, nil, func() (bool, time.Duration, error) {
 		if checks++; checks == 2 { // each new subscription causes a check
 			redistest.Await(t, "a healthy subscriber to outlive several checks of its own", func() bool {
 				clients := fmt.Sprint(s.Must(t, "CLIENT", "LIST", "TYPE", "pubsub"))
@@ -421,14 +421,15 @@ func TestWait(t *testing.T) {
 		t.Run(by, func(t *testing.T) {
 			s := redistest.Start(t, redistest.Options{})
 			c := open(t, s.URL("s"))
-			if by != "poll" {
-				c.poll = time.Hour
+			c.poll = time.Hour
+			if by == "poll" {
+				c.poll = 10 * time.Millisecond
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			var want error
 			checks := 0
-			err := c.Wait(ctx, func(m string) bool { return m == "added" }, func() (bool, time.Duration, error) {
+			err := c.Wait(ctx, []string{Events}, func(m string) bool { return m == "added" }, func() (bool, time.Duration, error) {
 				if checks++; checks == 2 { // woken by the subscription
 					switch by {
 					case "notification":

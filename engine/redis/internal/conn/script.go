@@ -99,7 +99,7 @@ func (c *Conn) eval(ctx context.Context, s *session, call Call, m mode, op opera
 	send := func(name, script string) (reply valkey.ValkeyMessage, err error) {
 		command := slices.Concat(
 			[]string{name, script, strconv.Itoa(len(call.Keys) + 2)},
-			call.Keys, []string{c.Key("op:" + op.lane), c.channel()},
+			call.Keys, []string{c.Key("op:" + op.lane), c.Key(Events)},
 			call.Args, []string{string(m), strconv.FormatInt(op.sequence, 10), strconv.FormatInt(op.expires, 10)},
 		)
 		if m == modeRead {

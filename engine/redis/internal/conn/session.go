@@ -31,26 +31,35 @@ type session struct {
 	evalUntil atomic.Pointer[time.Time] // functions are not tried before then
 }
 
-// dial connects and authenticates. ctx limits only that.
-func dial(ctx context.Context, config Config, addr string, auth credentials, db int) (*session, error) {
+// dialStream returns a session without a client, and its connection.
+func dialStream(ctx context.Context, config Config, addr string) (*session, net.Conn, error) {
 	s := &session{addr: addr, timeout: config.Timeout / 2}
 	dialer := net.Dialer{Timeout: s.timeout}
 	socket, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	s.ctx, s.end = context.WithCancelCause(context.Background())
 	context.AfterFunc(s.ctx, func() { socket.Close() })
+	secure := config.TLS.Clone()
+	if secure == nil {
+		return s, socket, nil
+	}
+	if secure.ServerName == "" {
+		secure.ServerName, _, _ = net.SplitHostPort(addr)
+	}
+	return s, tls.Client(socket, secure), nil
+}
+
+// dial connects and authenticates. ctx limits only that.
+func dial(ctx context.Context, config Config, addr string, auth credentials, db int) (*session, error) {
+	s, stream, err := dialStream(ctx, config, addr)
+	if err != nil {
+		return nil, err
+	}
 	defer context.AfterFunc(ctx, s.expire)()
 	defer time.AfterFunc(s.timeout, s.expire).Stop()
 
-	stream := socket
-	if secure := config.TLS.Clone(); secure != nil {
-		if secure.ServerName == "" {
-			secure.ServerName, _, _ = net.SplitHostPort(addr)
-		}
-		stream = tls.Client(socket, secure)
-	}
 	var used atomic.Bool
 	s.client, err = valkey.NewClient(valkey.ClientOption{
 		InitAddress: []string{addr},
@@ -148,16 +157,6 @@ func (s *session) read(ctx context.Context, command ...string) (valkey.ValkeyMes
 		return valkey.ValkeyMessage{}, notPrimary(s)
 	}
 	return replies[0].ToMessage()
-}
-
-// keepAlive ends a session that only listens, once its server is silent or has
-// become a replica.
-func (s *session) keepAlive() {
-	for sleep(s.ctx, s.timeout) {
-		if _, err := s.read(s.ctx, "PING"); err != nil && code(err) == "" {
-			s.close()
-		}
-	}
 }
 
 // sleep reports whether d passed before ctx was done.

@@ -1,0 +1,224 @@
+package conn
+
+import (
+	"context"
+	"strings"
+	"time"
+)
+
+// linger is how long a subscription outlasts its last waiter, who often returns
+// at once.
+const linger = 20 * time.Millisecond
+
+// A topic is the state of one subscription. Conn.mu guards it.
+type topic struct {
+	name       string
+	waiters    []*waiter // oldest first
+	subscribed bool
+
+	// Waiters have left since the topic was last reviewed, unless reviewAt is zero.
+	reviewAt time.Time
+	lastLeft time.Time
+
+	line *line // nil if every waiter receives every notification
+}
+
+// subscriptions is the state that keeps the server's subscriptions equal to the
+// topics. Conn.mu guards it.
+type subscriptions struct {
+	topics   map[string]*topic // nil until the first wait
+	listener *listener         // nil while there is none
+	changed  chan struct{}     // capacity 1
+	seat     string
+	handOver func(ctx context.Context, lines []string)
+}
+
+func signal(c chan struct{}) bool {
+	select {
+	case c <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+// channels returns the channels of t.
+func (c *Conn) channels(t *topic) []string {
+	list := []string{c.Key(t.name)}
+	if t.line != nil {
+		for i := range c.subs.seat {
+			list = append(list, list[0]+c.subs.seat[:i+1])
+		}
+	}
+	return list
+}
+
+// topicOf returns the topic of a channel, or nil.
+func (c *Conn) topicOf(channel string) *topic {
+	name := strings.TrimPrefix(channel, c.Key(""))
+	if t := c.subs.topics[name]; t != nil {
+		return t
+	}
+	return c.subs.topics[name[:strings.LastIndexByte(name, ' ')+1]]
+}
+
+// keepSubscribed runs until c is closed. It drops errors: the waiters' own checks
+// report them and find a new primary.
+func (c *Conn) keepSubscribed() {
+	for {
+		primary := c.current.Load()
+		if primary.ctx.Err() == nil {
+			ctx, cancel := context.WithCancel(c.ctx)
+			stop := context.AfterFunc(primary.ctx, cancel)
+			if l, err := listen(ctx, c.config, primary.addr, c.pushed); err == nil {
+				c.serve(l)
+			}
+			stop()
+			cancel()
+		}
+		c.unsubscribed()
+		if !sleep(c.ctx, maxBackoff) {
+			return
+		}
+	}
+}
+
+// serve changes the subscriptions of l as waiters come and go, until l fails.
+func (c *Conn) serve(l *listener) {
+	c.mu.Lock()
+	c.subs.listener = l
+	c.mu.Unlock()
+	keepAlive := time.NewTicker(l.timeout)
+	defer keepAlive.Stop()
+	for ping := false; ; {
+		r := c.review()
+		var err error
+		if ping || len(r.subscribe)+len(r.unsubscribe) > 0 {
+			err = l.change(r.subscribe, r.unsubscribe)
+		}
+		if len(r.handOver) > 0 {
+			c.active.Go(func() { c.subs.handOver(c.ctx, r.handOver) })
+		}
+		if err != nil {
+			return
+		}
+		c.subscribed(r.added)
+		var timer <-chan time.Time
+		if !r.next.IsZero() {
+			timer = time.After(time.Until(r.next))
+		}
+		ping = false
+		select {
+		case <-c.subs.changed:
+		case <-timer:
+		case <-keepAlive.C:
+			ping = true
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+// A review lists what the subscriber must do now.
+type review struct {
+	added                  []*topic
+	subscribe, unsubscribe []string // channels
+	handOver               []string // lines
+	next                   time.Time
+}
+
+// review forgets the topics that nobody has returned to.
+func (c *Conn) review() (r review) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	for _, t := range c.subs.topics {
+		if !t.subscribed && len(t.waiters) > 0 {
+			r.added = append(r.added, t)
+			r.subscribe = append(r.subscribe, c.channels(t)...)
+		}
+		if t.reviewAt.IsZero() {
+			continue
+		}
+		if t.reviewAt.After(now) {
+			if r.next.IsZero() || t.reviewAt.Before(r.next) {
+				r.next = t.reviewAt
+			}
+			continue
+		}
+		t.reviewAt = time.Time{}
+		if t.subscribed && t.line != nil {
+			r.handOver = append(r.handOver, t.name)
+		}
+		if len(t.waiters) == 0 {
+			if t.subscribed {
+				r.unsubscribe = append(r.unsubscribe, c.channels(t)...)
+			}
+			c.forget(t)
+		}
+	}
+	return r
+}
+
+func (c *Conn) forget(t *topic) {
+	if t.line != nil {
+		t.line.stop()
+	}
+	delete(c.subs.topics, t.name)
+}
+
+// subscribed wakes the waiters of new subscriptions. Anything may have changed
+// before.
+func (c *Conn) subscribed(topics []*topic) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, t := range topics {
+		t.subscribed = true
+		t.wakeAll()
+	}
+}
+
+// unsubscribed wakes the waiters of lost subscriptions, so that they start to poll.
+func (c *Conn) unsubscribed() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.subs.listener = nil
+	for _, t := range c.subs.topics {
+		if t.subscribed {
+			t.subscribed = false
+			t.wakeAll()
+		}
+		if len(t.waiters) == 0 {
+			c.forget(t)
+		}
+	}
+}
+
+func (t *topic) wakeAll() {
+	for _, w := range t.waiters {
+		signal(w.wake)
+	}
+}
+
+// pushed handles a push message of the server.
+func (c *Conn) pushed(l *listener, words []string) {
+	if len(words) < 3 {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t := c.topicOf(words[1])
+	switch {
+	case t == nil:
+	case words[0] == "sunsubscribe" && t.subscribed: // the slot has moved to another node
+		l.close()
+	case words[0] == "smessage" && t.line != nil:
+		c.calledOn(t, words[2])
+	case words[0] == "smessage":
+		for _, w := range t.waiters {
+			if len(w.wake) == 0 && (w.match == nil || w.match(words[2])) {
+				signal(w.wake)
+			}
+		}
+	}
+}
