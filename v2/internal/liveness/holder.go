@@ -48,6 +48,16 @@ func (r *Registry) Get(key Key) *Holder {
 	return h
 }
 
+// Has reports whether name is one of the holders.
+func (r *Registry) Has(name string) bool {
+	for _, value := range r.holders.Range {
+		if value.(*Holder).Name.String() == name {
+			return true
+		}
+	}
+	return false
+}
+
 // Create creates and registers the holder for a store that has none.
 func (r *Registry) Create(key Key, p *disk.Handles, rand io.Reader) (*Holder, error) {
 	h, err := create(p, rand)
