@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -20,4 +21,9 @@ type Options struct {
 func openDatabase(_ context.Context, _ mode, u URL, _ *Options) (queue.Store, error) {
 	return nil, fmt.Errorf("this program was built without the %s engine; use a directory as the store, or build it without -tags holdfast_lite: %w",
 		u.engine, errors.ErrUnsupported)
+}
+
+func openDamagedDatabase(ctx context.Context, u URL, o *Options) (salvage.Source, error) {
+	_, err := openDatabase(ctx, openExisting, u, o)
+	return nil, err
 }

@@ -1,14 +1,103 @@
 package salvage
 
 import (
+	"bufio"
 	"bytes"
+	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"unicode/utf8"
 )
 
-// Line returns l as a line of the lost-and-found file, which
+// WriteLost writes the lost-and-found file, which is durable on return, and counts
+// its contents. The file appears complete or not at all. An existing one must be
+// empty, or be what an interrupted run has written.
+func WriteLost(ctx context.Context, path string, from Source, r *Result) (map[Kind]int64, error) {
+	temp := path + ".partial"
+	_ = os.Remove(temp) // from an interrupted run; the next call reports a failure
+	file, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("creating the lost-and-found file: %w", err)
+	}
+	defer os.Remove(temp) // it is gone after the rename
+	defer file.Close()    // Sync reports what it could
+
+	hash := sha256.New()
+	counts, err := writeLines(ctx, io.MultiWriter(file, hash), from, r)
+	if err != nil {
+		return nil, err
+	}
+	if err := file.Sync(); err != nil {
+		return nil, err
+	}
+	if err := checkReplaceable(path, hash.Sum(nil)); err != nil {
+		return nil, err
+	}
+	if err := os.Rename(temp, path); err != nil {
+		return nil, err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close() // read-only
+	return counts, dir.Sync()
+}
+
+func writeLines(ctx context.Context, w io.Writer, from Source, r *Result) (map[Kind]int64, error) {
+	out := bufio.NewWriter(w)
+	counts := map[Kind]int64{}
+	write := func(l Lost) error {
+		counts[l.Kind] += int64(max(l.Count, 1))
+		_, err := out.Write(l.line())
+		return err
+	}
+	for _, l := range r.Lost {
+		if err := write(l); err != nil {
+			return nil, err
+		}
+	}
+	if err := from.Leftovers(ctx, r.Used, write); err != nil {
+		return nil, err
+	}
+	return counts, out.Flush()
+}
+
+// checkReplaceable returns nil if replacing path with content of that SHA-256 sum
+// loses nothing.
+func checkReplaceable(path string, sum []byte) error {
+	exists := fmt.Errorf("the lost-and-found file %s has other content: %w", path, fs.ErrExist)
+	info, err := os.Lstat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		return exists
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close() // read-only
+	hash := sha256.New()
+	size, err := io.Copy(hash, file)
+	if err == nil && size > 0 && !bytes.Equal(hash.Sum(nil), sum) {
+		return exists
+	}
+	return err
+}
+
+// line returns l as a line of the lost-and-found file, which
 // docs/guides/damage.md describes.
-func (l Lost) Line() []byte {
+func (l Lost) line() []byte {
 	fields := struct {
 		Kind   Kind   `json:"kind"`
 		Source string `json:"source"`

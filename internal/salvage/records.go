@@ -2,7 +2,9 @@ package salvage
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -287,4 +289,36 @@ func balance(present, counted uint64, added, removed *uint64) {
 	} else {
 		*removed += uint64(-difference)
 	}
+}
+
+// WithPayloads returns a record of a Result as the record stream carries it, and
+// about its size.
+func WithPayloads(ctx context.Context, from Source, r core.Record) (_ core.Record, size int64, err error) {
+	load := func(p *core.Payload) *core.Payload {
+		data, loadErr := Load(ctx, from, p)
+		if loadErr == nil && len(data) == 0 {
+			loadErr = fmt.Errorf("the payload of %q could be read once, but not again; run the salvage again: %w", r.Key, queue.ErrDamaged)
+		}
+		err = cmp.Or(err, loadErr)
+		size += p.Size
+		return &core.Payload{Size: p.Size, Data: data}
+	}
+	r.Value = core.EditMessages(r.Value, func(m *core.Message) {
+		m.Payload = load(m.Payload)
+		if m.Meta != nil && m.Meta.Checkpoint != nil {
+			m.Meta = new(*m.Meta)
+			m.Meta.Checkpoint = load(m.Meta.Checkpoint)
+		}
+	})
+	return r, size + textBytes(r.Value), err
+}
+
+// textBytes returns the size of a record that can hold long texts, or else 0.
+func textBytes(record any) int64 {
+	switch record.(type) {
+	case core.Note, core.Periodic:
+		text, _ := json.Marshal(record) // plain data
+		return int64(len(text))
+	}
+	return 0
 }

@@ -1,0 +1,174 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/salvage"
+	"example.com/holdfast/queue"
+)
+
+// Damaged is a store that is open for [Salvage]. The OpenDamaged function of package
+// storeurl or of an engine returns one. It serves one call, and must then be closed.
+// Its other methods are not for applications.
+type Damaged = salvage.Source
+
+// ErrInUse is returned when another program uses or changes the source of a
+// salvage. Stop it and try again.
+var ErrInUse = salvage.ErrInUse
+
+// SalvageReport says what became of the contents of a damaged store.
+type SalvageReport struct {
+	// Proven counts the messages that keep their state.
+	Proven struct {
+		Pending  int64 `json:"pending"`  // including Released
+		Released int64 `json:"released"` // processing in the source
+		Failed   int64 `json:"failed"`
+		Retained int64 `json:"retained"`
+
+		// Removed counts those whose clear or cancellation had begun. The salvage
+		// completes it.
+		Removed int64 `json:"removed"`
+	} `json:"proven"`
+
+	// Doubtful counts the messages that may have been finished or replaced. They
+	// are failed, with Entry.Doubtful.
+	Doubtful int64 `json:"doubtful"`
+
+	// FailedParents counts the proven parents that were failed for a required child
+	// that is doubtful or lost.
+	FailedParents int64 `json:"failed_parents"`
+
+	// Lost counts what is in the lost-and-found file.
+	Lost struct {
+		Payloads  int64 `json:"payloads"`  // without a record, including finished ones
+		Objects   int64 `json:"objects"`   // damaged files or values
+		Messages  int64 `json:"messages"`  // records whose payload is damaged
+		Schedules int64 `json:"schedules"` // that may have been changed or deleted
+	} `json:"lost_and_found"`
+
+	Queues []SalvagedQueue `json:"queues"` // by name; all are paused
+	Damage []string        `json:"damage"` // one line for each defect in the records
+}
+
+// SalvagedQueue describes a queue of the new store.
+type SalvagedQueue struct {
+	Name      string `json:"name"`
+	WasPaused bool   `json:"was_paused"` // in the source
+	Doubtful  bool   `json:"doubtful"`   // its settings and cursor may be old or missing
+}
+
+// Salvage fills an empty store with what is left of a damaged one, and rebuilds the
+// indexes and counts. It never writes to from. Stop the source's clients first.
+//
+// A message whose latest state is proven keeps it, except that a processing one
+// becomes pending. One that may have been finished or replaced becomes a failed
+// message with Entry.Doubtful. Payloads without a record and damaged objects go to a
+// new file at the path lostAndFound, never into a queue. All queues start paused.
+// docs/guides/damage.md has the rules and the format of that file.
+//
+// On nil the file and the store are durable, and the store is verified and open.
+// After an error or a crash the store stays closed, and Salvage may be called again
+// with a newly opened source: it then starts over. Errors include [ErrInUse],
+// queue.ErrNotEmpty, queue.ErrVersion, and fs.ErrExist if lostAndFound exists with
+// other content.
+//
+// Unlike the other transfers, Salvage holds all records in memory, without their
+// payloads.
+func Salvage(ctx context.Context, from Damaged, to queue.Store, lostAndFound string, o Options) (SalvageReport, error) {
+	if lostAndFound == "" {
+		return SalvageReport{}, &queue.FieldError{Field: "lostAndFound", Reason: "is empty; give the path of a new file", Err: queue.ErrInvalid}
+	}
+	dst, err := endpointOf(to)
+	if err != nil {
+		return SalvageReport{}, err
+	}
+	if err := closeIfNew(ctx, dst, o); err != nil {
+		return SalvageReport{}, err
+	}
+	remains, err := from.Read(ctx)
+	if err != nil {
+		return SalvageReport{}, &SourceError{err}
+	}
+	if remains.StoreID == dst.id {
+		return SalvageReport{}, fmt.Errorf("the source and the destination are the same store, %s: %w", dst.id, queue.ErrInvalid)
+	}
+	if err := salvage.CheckOutside("lostAndFound", lostAndFound, remains.Path); err != nil {
+		return SalvageReport{}, err
+	}
+	result, err := salvage.Rebuild(ctx, from, remains, time.Now().UnixMilli())
+	if err != nil {
+		return SalvageReport{}, &SourceError{err}
+	}
+	// The file comes first, so that an open store implies a complete one.
+	lost, err := salvage.WriteLost(ctx, lostAndFound, from, result)
+	if err != nil {
+		return SalvageReport{}, err
+	}
+	if _, err := load(ctx, salvageSource{from, result.Records, o.withDefaults().pageSize}, dst, o); err != nil {
+		return SalvageReport{}, err
+	}
+	return newSalvageReport(result.Counts, lost, remains.Damage), nil
+}
+
+// closeIfNew marks a new destination before the source is read: an empty store
+// would look like the result.
+func closeIfNew(ctx context.Context, to endpoint, o Options) error {
+	d, err := newDestination(ctx, to, o.withDefaults())
+	switch {
+	case err != nil:
+		return err
+	case d.used:
+		return errUsed
+	case d.stored != "" || d.unconfirmed:
+		return nil
+	}
+	return d.commit(ctx, nil)
+}
+
+func newSalvageReport(n salvage.Counts, lost map[salvage.Kind]int64, damage []string) SalvageReport {
+	r := SalvageReport{Doubtful: n.Doubtful, FailedParents: n.FailedParents, Queues: []SalvagedQueue{}, Damage: append([]string{}, damage...)}
+	r.Proven.Pending = n.Pending
+	r.Proven.Released = n.Released
+	r.Proven.Failed = n.Failed
+	r.Proven.Retained = n.Retained
+	r.Proven.Removed = n.Ended
+	r.Lost.Payloads = lost[salvage.Payload] + lost[salvage.Payloads]
+	r.Lost.Objects = lost[salvage.Object]
+	r.Lost.Messages = lost[salvage.Message]
+	r.Lost.Schedules = lost[salvage.Schedule]
+	for _, q := range n.Queues {
+		r.Queues = append(r.Queues, SalvagedQueue(q))
+	}
+	return r
+}
+
+// salvageSource streams rebuilt records, and reads their payloads on the way.
+type salvageSource struct {
+	store    Damaged
+	records  []core.Record
+	pageSize int
+}
+
+func (s salvageSource) read(ctx context.Context, yield func(page) error) error {
+	for rest := s.records; len(rest) > 0; {
+		var p page
+		for size := int64(0); len(rest) > 0 && len(p.records) < s.pageSize && size < core.ExportBytes; rest = rest[1:] {
+			r, n, err := salvage.WithPayloads(ctx, s.store, rest[0])
+			if err != nil {
+				return err
+			}
+			p.records = append(p.records, r)
+			size += n
+		}
+		if len(rest) > 0 {
+			p.next = rest[0].Key
+		}
+		if err := yield(p); err != nil {
+			return err
+		}
+	}
+	return s.store.Unchanged(ctx)
+}

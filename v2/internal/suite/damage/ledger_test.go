@@ -1,0 +1,289 @@
+//go:build unix
+
+package damage
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/internal/salvage"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/storetest"
+)
+
+// salvaged is the result of one salvage.
+type salvaged struct {
+	transfer.SalvageReport
+	store   queue.Store
+	entries map[string]queue.Entry // live and failed messages, by payload
+	lost    string                 // the contents of the lost-and-found file, decoded
+}
+
+func (s *salvaged) read(lostFile string) {
+	s.entries = map[string]queue.Entry{}
+	all := queue.ListOptions{Limit: 10_000}
+	for _, q := range s.Queues {
+		for _, listed := range must(s.store.List(ctx, q.Name, all)).Entries {
+			for _, e := range must(s.store.Show(ctx, q.Name, listed.ID)) {
+				s.entries[string(e.Payload)] = e
+			}
+		}
+	}
+	for _, e := range must(s.store.ListFailed(ctx, queue.FailedFilter{AllNamespaces: true}, all)).Entries {
+		e = must(s.store.LookupFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace}))
+		s.entries[string(e.Payload)] = e
+	}
+	var lost strings.Builder
+	for text := range bytes.Lines(must(os.ReadFile(lostFile))) {
+		var line struct {
+			JSON   json.RawMessage
+			Base64 []byte
+		}
+		check(json.Unmarshal(text, &line))
+		fmt.Fprintf(&lost, "%s%s\n", line.JSON, line.Base64)
+	}
+	s.lost = lost.String()
+}
+
+// A mutant makes a source misbehave.
+type mutant func(transfer.Damaged) transfer.Damaged
+
+// salvage salvages the ledger's store and returns every broken promise. If whole is
+// set, each message must keep its state.
+func (l *ledger) salvage(whole bool, mutate mutant) (transfer.SalvageReport, error) {
+	before, payloads := inspect(l.dir)
+	dir := must(os.MkdirTemp(filepath.Dir(l.dir), "new"))
+	defer os.RemoveAll(dir)
+	var o *holdfast.Options
+	defer storetest.OwnHolders(&o).CloseAll()
+	to := must(holdfast.Create(ctx, filepath.Join(dir, "store"), o))
+	defer to.Close()
+	from := must(holdfast.OpenDamaged(ctx, l.dir, nil))
+	defer from.Close()
+	if mutate != nil {
+		from = mutate(from)
+	}
+	lostFile := filepath.Join(dir, "lost")
+	report, err := transfer.Salvage(ctx, from, to, lostFile, transfer.Options{})
+	if err != nil {
+		return report, err
+	}
+	if after, _ := inspect(l.dir); after != before {
+		return report, errors.New("the source has changed")
+	}
+	if r := must(filestore.VerifyDir(ctx, to.Dir(), nil, filestore.VerifyOptions{})); !r.OK {
+		return report, fmt.Errorf("the new store has faults: %+v", r.Faults)
+	}
+	s := &salvaged{SalvageReport: report, store: to}
+	s.read(lostFile)
+	return report, errors.Join(l.checkSafe(s), l.checkComplete(s, payloads, whole), s.checkReport(), l.drain(s))
+}
+
+// checkSafe checks that no message has a state that it must not have.
+func (l *ledger) checkSafe(s *salvaged) (err error) {
+	for payload, e := range s.entries {
+		j := l.jobs[payload]
+		switch {
+		case j == nil:
+			err = errors.Join(err, fmt.Errorf("the payload %s was never enqueued", payload))
+		case e.Doubtful:
+			if e.State != queue.Failed || !strings.Contains(e.LastError, "may have been finished") {
+				err = errors.Join(err, fmt.Errorf("doubtful message %v is %s: %q", e.Ref(), e.State, e.LastError))
+			}
+		case e.Ref() != j.ref:
+			err = errors.Join(err, fmt.Errorf("%v has become %v", j.ref, e.Ref()))
+		case e.State.Live() && !j.live():
+			err = errors.Join(err, fmt.Errorf("%v is pending, but had ended", j.ref))
+		case e.State == queue.Failed && j.state != queue.Failed && (!j.live() || j.children == nil):
+			err = errors.Join(err, fmt.Errorf("%v has failed without doubt, but was %s", j.ref, j.state))
+		case e.State.Live():
+			for _, child := range j.children {
+				if !child.optional && child.live() && !s.entries[child.payload].State.Live() {
+					err = errors.Join(err, fmt.Errorf("%v is pending without its required child %v", j.ref, child.ref))
+				}
+			}
+		}
+	}
+	return err
+}
+
+// checkComplete checks that each unfinished message is in one of the three classes.
+func (l *ledger) checkComplete(s *salvaged, payloads string, whole bool) (err error) {
+	for _, j := range l.jobs {
+		if !j.live() && (j.ended || j.state != queue.Failed) || !strings.Contains(payloads, j.payload) {
+			continue
+		}
+		e, found := s.entries[j.payload]
+		if !found && !strings.Contains(s.lost, j.payload) {
+			err = errors.Join(err, fmt.Errorf("%v has vanished", j.ref))
+		}
+		// A parent also fails if the salvage finishes the cancellation of its child.
+		if whole && (!found || e.Doubtful || e.State.Live() != j.live() && j.children == nil) {
+			err = errors.Join(err, fmt.Errorf("%v was %s, but is %q: %s", j.ref, j.state, e.State, e.LastError))
+		}
+	}
+	return err
+}
+
+func (s *salvaged) checkReport() error {
+	var pending, failed, doubtful int64
+	for _, e := range s.entries {
+		switch {
+		case e.Doubtful:
+			doubtful++
+		case e.State == queue.Failed:
+			failed++
+		default:
+			pending++
+		}
+	}
+	if pending != s.Proven.Pending || failed != s.Proven.Failed+s.FailedParents || doubtful != s.Doubtful {
+		return fmt.Errorf("%d pending, %d failed and %d doubtful, but the report is %+v", pending, failed, doubtful, s.SalvageReport)
+	}
+	for name, q := range must(s.store.Status(ctx, queue.StatusOptions{})).Queues {
+		if !q.Paused {
+			return fmt.Errorf("queue %s is not paused", name)
+		}
+	}
+	return nil
+}
+
+// drain reprocesses what a bulk reprocess may, and works through the new store.
+// Nothing doubtful may run.
+func (l *ledger) drain(s *salvaged) error {
+	var changes []queue.Change
+	for _, e := range s.entries {
+		if e.State == queue.Failed && !e.Doubtful {
+			_, _ = s.store.Update(ctx, queue.ReprocessChange{FailedName: e.FailedName, Options: queue.ReprocessOptions{Namespace: e.Namespace}})
+		}
+	}
+	for _, q := range s.Queues {
+		check(s.store.Resume(ctx, q.Name, queue.ResumeOptions{}))
+	}
+	for more := true; more; more = len(changes) > 0 {
+		changes = nil
+		for _, q := range s.Queues {
+			for _, d := range must(s.store.Claim(ctx, q.Name, queue.ClaimOptions{Max: 100})).Deliveries {
+				if e := s.entries[string(d.Payload)]; e.Doubtful {
+					return fmt.Errorf("doubtful message %v was delivered", e.Ref())
+				}
+				changes = append(changes, queue.AckChange{Receipt: d.Receipt})
+			}
+		}
+		if len(changes) > 0 {
+			must(s.store.Update(ctx, changes...))
+		}
+	}
+	return nil
+}
+
+func TestLedger(t *testing.T) {
+	storetest.SkipUnderRace(t)
+	kinds := slices.Concat(harmful, harmless)
+	stores := storetest.Sized(1, 20)
+	cases := storetest.Sized(len(kinds)*2, len(kinds)*len(damages)) // per store
+	seed := storetest.NewSeed(t)
+	var total transfer.SalvageReport
+	for n := range uint64(stores) {
+		l := newLedger(t, seed+n)
+		if _, err := l.salvage(true, nil); err != nil {
+			t.Fatalf("store %d, without damage: %v", n, err)
+		}
+		r := rand.New(rand.NewPCG(seed+n, 1))
+		files := filesByKind(l.dir)
+		for i := range cases {
+			kind := kinds[i%len(kinds)]
+			how := (i%len(kinds) + i/len(kinds)) % len(damages)
+			what := damages[how].name + " in " + kind
+			undo := []func(){damage(r, pick(r, files[kind]), how)}
+			for r.IntN(3) == 0 && slices.Contains(harmful, kind) { // more damage elsewhere
+				other := pick(r, kinds)
+				how := r.IntN(len(damages))
+				what += ", " + damages[how].name + " in " + other
+				undo = append(undo, damage(r, pick(r, files[other]), how))
+			}
+			report, err := l.salvage(slices.Contains(harmless, kind), nil)
+			if err != nil {
+				t.Fatalf("store %d, case %d, %s: %v\n%s", n, i, what, err, strings.Join(report.Damage, "\n"))
+			}
+			for _, f := range slices.Backward(undo) {
+				f()
+			}
+			total.Proven.Pending += report.Proven.Pending
+			total.Proven.Removed += report.Proven.Removed
+			total.Doubtful += report.Doubtful
+			total.FailedParents += report.FailedParents
+			total.Lost.Messages += report.Lost.Messages
+		}
+	}
+	t.Logf("%d cases: %d messages stayed pending, %d stayed removed, %d doubtful, %d lost their payload, %d parents failed",
+		stores*cases, total.Proven.Pending, total.Proven.Removed, total.Doubtful, total.Lost.Messages, total.FailedParents)
+}
+
+// credulous takes doubtful records for proven ones.
+type credulous struct{ transfer.Damaged }
+
+func (s credulous) Read(ctx context.Context) (*salvage.Remains, error) {
+	r := must(s.Damaged.Read(ctx))
+	seen := map[string]bool{}
+	for _, record := range r.Doubtful {
+		if !seen[record.Key] {
+			r.Records = append(r.Records, record)
+		}
+		seen[record.Key] = true
+	}
+	return &salvage.Remains{Records: r.Records}, nil
+}
+
+// forgetful drops doubtful records, and writes no payload to the lost-and-found file.
+type forgetful struct{ transfer.Damaged }
+
+func (s forgetful) Read(ctx context.Context) (*salvage.Remains, error) {
+	r := must(s.Damaged.Read(ctx))
+	r.Doubtful = nil
+	return r, nil
+}
+
+func (forgetful) Leftovers(context.Context, []*core.Payload, func(salvage.Lost) error) error {
+	return nil
+}
+
+// untidy removes the temporary files of the source.
+type untidy struct {
+	transfer.Damaged
+	file string
+}
+
+func (s untidy) Unchanged(context.Context) error { return os.Remove(s.file) }
+
+func TestLedgerCatchesMutants(t *testing.T) {
+	storetest.SkipUnderRace(t)
+	l := newLedger(t, 1)
+	files := filesByKind(l.dir)
+	check(os.Remove(files["state"][0]))
+	for _, test := range []struct {
+		want   string
+		mutate mutant
+	}{
+		{"is pending, but had ended", func(s transfer.Damaged) transfer.Damaged { return credulous{s} }},
+		{"has vanished", func(s transfer.Damaged) transfer.Damaged { return forgetful{s} }},
+		{"the source has changed", func(s transfer.Damaged) transfer.Damaged { return untidy{s, files["temporary"][0]} }},
+	} {
+		if _, err := l.salvage(false, test.mutate); err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("got %v, want %q", err, test.want)
+		}
+	}
+}
