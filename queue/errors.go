@@ -150,7 +150,7 @@ var (
 	ErrImporting = errors.New("the queue has an unfinished import")
 
 	// ErrCorrupt is returned when stored data violates the format. Nothing is
-	// repaired automatically.
+	// repaired automatically; transfer.Salvage moves what is intact to a new store.
 	ErrCorrupt = rules.Subclass("the store is corrupt", ErrNeedsOperator)
 
 	// ErrReplaced is returned when the store was moved, deleted or replaced

@@ -104,7 +104,7 @@ func (c *healthCheck) addDamage(report *core.Report) {
 		report.Add(queue.Finding{
 			Code: diag.FindingDamagedIndex, Severity: queue.Problem,
 			Detail: fmt.Sprintf("%s is damaged (%s); calls that need its records fail, and no space is freed", disk.IndexPath(d.Object), d.Reason),
-			Remedy: "put that file back from a copy of the store; or let the workers finish what they can, and move to a new store or a restored backup",
+			Remedy: "put that file back from a copy of the store; or stop all programs and move what is intact into a new store with holdfast salvage",
 		})
 	}
 }

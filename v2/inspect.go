@@ -34,6 +34,10 @@ func (s admin) Inspect(ctx context.Context, o filestore.InspectOptions) (filesto
 		return cmp.Or(err, v.tx.View(func(tx *core.Tx) error {
 			out.Status = tx.Status(o.Queues)
 			out.Owner = v.owner
+			out.Damage = nil
+			for _, d := range v.base.Tree.Damaged() {
+				out.Damage = append(out.Damage, filestore.Fault{Code: "index", File: disk.IndexPath(d.Object), Reason: d.Reason})
+			}
 			return nil
 		}))
 	})

@@ -74,7 +74,21 @@ func (q *queueTx) recordAttempt(id string, m *Message, ended, cause string) {
 
 // historyWith returns the history of m once the attempt of its lease has ended.
 func (q *queueTx) historyWith(id string, m *Message, ended, cause string, endedAt int64) HistoryNote {
-	list := append(q.earlierAttempts(m), Attempt{
+	return appendAttempt(q.earlierAttempts(m), id, m, ended, cause, endedAt)
+}
+
+// Released returns the history n of the leased message m, once a transfer has
+// released it. n may be zero.
+func (n HistoryNote) Released(id string, m *Message) HistoryNote {
+	var earlier []Attempt
+	if n.Attempts != nil {
+		earlier = slices.DeleteFunc(slices.Clone(*n.Attempts), func(a Attempt) bool { return a.Number == m.Attempts })
+	}
+	return appendAttempt(earlier, id, m, released, "", 0)
+}
+
+func appendAttempt(earlier []Attempt, id string, m *Message, ended, cause string, endedAt int64) HistoryNote {
+	list := append(earlier, Attempt{
 		Number: m.Attempts, StartedAt: m.Lease.ClaimedAt, Millis: max(0, endedAt-m.Lease.ClaimedAt),
 		Worker: m.Lease.Label, Ended: ended, Error: cutText(cause, rules.MaxAttemptErrorBytes),
 	})

@@ -329,6 +329,5 @@ func Cancellations(records []Record) (notes []Record) {
 	return notes
 }
 
-// ErrCopying is returned by the destination of "holdfast copy" until the copy
-// is verified.
-var ErrCopying = rules.Subclass("the store holds an unfinished copy; wait for holdfast copy, or run it again", queue.ErrNeedsOperator)
+// ErrCopying is returned by the destination of a transfer until that is verified.
+var ErrCopying = rules.Subclass("the store holds an unfinished copy, restore or salvage; wait for that command, or run it again", queue.ErrNeedsOperator)

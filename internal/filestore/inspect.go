@@ -15,6 +15,9 @@ type Inspection struct {
 	// Owner is the writer whose unfinished commit makes Confirmed false, or nil.
 	Owner *Owner
 
+	// Damage lists the damaged index files that commits have met. Verify finds all.
+	Damage []Fault
+
 	// Orphans and OrphanBytes count unreferenced objects. They are -1 without
 	// InspectOptions.Orphans, or if damage or a busy store prevents counting.
 	Orphans     int64

@@ -126,8 +126,12 @@ func (b *builder) writeMessages() {
 		b.count(m)
 		b.Used = slices.AppendSeq(b.Used, m.Payloads)
 		key := core.HistoryKey(m.queue, m.Generation)
-		if n, _ := b.best(key).(core.HistoryNote); n.ID == m.id && m.Attempts > 0 {
-			b.notes[key] = n
+		history, _ := b.best(key).(core.HistoryNote)
+		if m.State == queue.Processing {
+			history = history.Released(m.id, &m.Message)
+		}
+		if history.ID == m.id && m.Attempts > 0 {
+			b.notes[key] = history
 		}
 		if m.State == queue.Failed {
 			q.Counts.Failed++

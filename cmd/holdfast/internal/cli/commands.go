@@ -54,7 +54,7 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		admin.SetCommand, queues.PauseCommand, queues.ResumeCommand, queues.ClearCommand,
 		outcome.ForgetCommand, queues.DeleteQueueCommand, queues.CursorCommand)
 	group("Manage stores",
-		admin.InitCommand, admin.VerifyCommand, copycmd.Command, admin.BackupCommand,
+		admin.InitCommand, admin.VerifyCommand, copycmd.SalvageCommand, copycmd.Command, admin.BackupCommand,
 		admin.RestoreCommand, admin.CollectCommand, admin.RecoverCommand, doctorcmd.Command,
 		importv1.Command)
 	group("Other commands",
@@ -78,6 +78,7 @@ var synonyms = map[string][]string{
 	"periodic":  {"cron", "schedule"},
 	"collect":   {"gc"},
 	"copy":      {"migrate", "move"},
+	"salvage":   {"repair", "rescue", "fsck"},
 }
 
 // allCommands returns all descendants of cmd.

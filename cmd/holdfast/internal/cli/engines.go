@@ -21,7 +21,7 @@ var (
 	ignoredFlags = []string{"allow-unsafe-root", "on-dead-owner", "recover", "workers"}
 
 	// storelessCommands ignore the store that the environment names.
-	storelessCommands = []string{"completion", "copy", "demo", "help", "step", "tree", "version", cobra.ShellCompRequestCmd}
+	storelessCommands = []string{"completion", "copy", "demo", "help", "salvage", "step", "tree", "version", cobra.ShellCompRequestCmd}
 )
 
 // selectStore locates the store for cmd and checks that its engine supports the

@@ -111,6 +111,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 		run(tape, 0, "restore", from, "--dir", dir+"-restored"+string(rune('0'+at)))
 	}
 	run("", 0, "copy", "--dir=", "--from", dir, "--to", "sqlite:"+dir+".db", "--yes")
+	run("", 0, "salvage", "--dir=", "--from", dir, "--to", dir+"-salvaged")
 	run("", 0, "recover")
 	run("", 0, "set", "on_dead_owner=recover")
 	from, failed := clitest.ImportDirs(t, map[string]string{

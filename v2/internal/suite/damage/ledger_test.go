@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
@@ -195,7 +196,7 @@ func TestLedger(t *testing.T) {
 	kinds := slices.Concat(harmful, harmless)
 	stores := storetest.Sized(1, 20)
 	cases := storetest.Sized(len(kinds)*2, len(kinds)*len(damages)) // per store
-	seed := storetest.NewSeed(t)
+	seed := testrun.Seed(t)
 	var total transfer.SalvageReport
 	for n := range uint64(stores) {
 		l := newLedger(t, seed+n)

@@ -111,7 +111,9 @@ func TestAnotherVersionIsNotDamage(t *testing.T) {
 func TestReadErrors(t *testing.T) {
 	dir := filled(t, 3)
 	failing := func(err error) *holdfast.Options {
-		payloads := func(op fsguard.Op, path string) bool { return op == fsguard.OpRead && strings.HasSuffix(path, disk.PayloadFile) }
+		payloads := func(op fsguard.Op, path string) bool {
+			return op == fsguard.OpRead && strings.HasSuffix(path, disk.PayloadFile)
+		}
 		return storetest.Options(seam.Options{FS: faultfs.Wrap(fsguard.OS(), faultfs.FailMatching(payloads, err, 1))})
 	}
 	if r, _, err := intoMemory(t, dir, failing(syscall.EIO)); err != nil || r.Proven.Pending != 2 || r.Lost.Messages != 1 || r.Lost.Objects != 1 {

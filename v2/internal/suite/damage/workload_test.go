@@ -179,6 +179,7 @@ func (w *workload) enqueueFlow() *job {
 		j, m := w.newJob(name)
 		m.ID = fmt.Sprint("f", w.serial)
 		m.Unique = ""
+		m.IfExists = queue.Refuse
 		j.optional = depth > 0 && w.IntN(4) == 0
 		jobs = append(jobs, j)
 		f := queue.Flow{Queue: name, Message: m, Optional: j.optional}

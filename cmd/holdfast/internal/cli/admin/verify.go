@@ -49,7 +49,7 @@ prevented the check.`,
 			if !r.OK || len(r.Faults) > 0 {
 				err := fmt.Errorf("%w (%d found)", clierr.ErrFaults, len(r.Faults))
 				if !wasReadable(r) || slices.ContainsFunc(r.Faults, func(f filestore.Fault) bool { return f.Code == "index" }) {
-					return clierr.With(err, clierr.Details{Advice: clierr.NoRepair})
+					return clierr.With(err, clierr.Details{Advice: clierr.Salvage})
 				}
 				return err
 			}
@@ -166,6 +166,9 @@ func verifyDatabase(ctx context.Context, sess *session.Session) error {
 		sess.Printf("ok: %s, %d failed; revision %d\n", display.Plural(int64(r.Messages), "message"), r.Failed, r.Revision)
 	default:
 		sess.Printf("fault %s: %s\n", r.Faults[0].Code, display.Printable(r.Faults[0].Reason))
+	}
+	if errors.Is(err, queue.ErrCorrupt) {
+		return clierr.With(clierr.ErrFaults, clierr.Details{Advice: clierr.Salvage})
 	}
 	if !r.OK {
 		return clierr.ErrFaults

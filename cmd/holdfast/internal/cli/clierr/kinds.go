@@ -87,6 +87,7 @@ var Kinds = []Kind{
 	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
 
 	{transfer.ErrSourceChanged, "source_changed", ExitRefused, ""},
+	{transfer.ErrInUse, "source_in_use", ExitRefused, ""},
 	{transfer.ErrMismatch, "copy_mismatch", ExitOperator, ""},
 	{transfer.ErrOpenImport, "importing", ExitRefused, ""},
 	{transfer.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover {store}"},
@@ -184,8 +185,8 @@ func KindOf(err error) Kind {
 	return IOKind
 }
 
-// NoRepair is the advice for a store that cannot be read.
-const NoRepair = "this cannot be repaired; restore a backup into a new directory"
+// Salvage is the advice for a damaged store.
+const Salvage = "stop all programs that use it, then move what is intact into a new store with holdfast salvage --from URL --to URL"
 
 // AdviceFor returns advice to print instead of a command, or "".
 func AdviceFor(k Kind, err error) string {
@@ -194,7 +195,7 @@ func AdviceFor(k Kind, err error) string {
 	}
 	switch k.Err {
 	case queue.ErrCorrupt:
-		return NoRepair
+		return Salvage
 	case holdfast.ErrLockMissing:
 		return "stop every program that uses the store, then run holdfast recover --all-stopped"
 	case queue.ErrUnavailable:

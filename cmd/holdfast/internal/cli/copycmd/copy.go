@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package copycmd implements the copy command on top of package transfer.
+// Package copycmd implements the copy and salvage commands on top of package transfer.
 package copycmd
 
 import (
@@ -51,23 +51,15 @@ its flag.`,
 		Example: `  holdfast copy --from ./jobs --to redis://localhost:6379
   holdfast copy --from ./jobs --to sqlite:jobs.db --yes`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if sess.StoreFlag != "" || sess.DirFlag != "" || from == "" && to == "" {
-				return clierr.Usagef("name the stores with --from and --to")
-			}
-			c.from, err = c.parse("--from", from)
-			if err != nil {
-				return err
-			}
-			c.to, err = c.parse("--to", to)
-			if err != nil {
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := c.parseStores(from, to); err != nil {
 				return err
 			}
 			// Options has no read timeout: an unlocked read is not confirmed.
 			sess.Select(c.from)
 			return c.explain(sess.WithSource(cmd.Context(), func(source session.Store) error {
 				return c.run(cmd.Context(), source)
-			}))
+			}), copyRemedies)
 		},
 	}
 	flags := cmd.Flags()
@@ -76,6 +68,18 @@ its flag.`,
 	flags.BoolVar(&c.yes, "yes", false, "confirm that all clients of the source are stopped; required without a terminal")
 	flags.BoolVar(&c.restart, "restart", false, "discard an unfinished copy in the destination instead of resuming it")
 	return cmd
+}
+
+func (c *command) parseStores(from, to string) (err error) {
+	if c.StoreFlag != "" || c.DirFlag != "" || from == "" && to == "" {
+		return clierr.Usagef("name the stores with --from and --to")
+	}
+	c.from, err = c.parse("--from", from)
+	if err != nil {
+		return err
+	}
+	c.to, err = c.parse("--to", to)
+	return err
 }
 
 func (c *command) parse(flag, text string) (u storeurl.URL, err error) {
@@ -99,14 +103,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 		return fmt.Errorf("nothing was copied: %w", clierr.ErrDeclined)
 	}
 	c.AwaitLock(ctx, source)
-	c.Select(c.to)
-	target, err := storeurl.OpenOrCreate(ctx, c.to.Raw(), c.StoreOptions())
-	if errors.Is(err, holdfast.ErrInterruptedInit) {
-		target, err = c.Engine.Resume(ctx, c.Dir, c.Options())
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return clierr.With(err, clierr.Details{Advice: "create the parent directory first"})
-	}
+	target, err := c.openTarget(ctx)
 	if err != nil {
 		return err
 	}
@@ -118,6 +115,19 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 	}
 	c.print(report)
 	return nil
+}
+
+// openTarget selects the destination, and opens or creates it.
+func (c *command) openTarget(ctx context.Context) (queue.Store, error) {
+	c.Select(c.to)
+	target, err := storeurl.OpenOrCreate(ctx, c.to.Raw(), c.StoreOptions())
+	if errors.Is(err, holdfast.ErrInterruptedInit) {
+		target, err = c.Engine.Resume(ctx, c.Dir, c.Options())
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, clierr.With(err, clierr.Details{Advice: "create the parent directory first"})
+	}
+	return target, err
 }
 
 // progress prints a line when a phase begins, and then every two seconds.
@@ -152,11 +162,13 @@ func (c *command) print(r transfer.Report) {
 
 const resume = "run the same command again to resume"
 
-// remedies lists advice by error. The first match wins.
-var remedies = []struct {
+// A remedy is the advice for an error. In a list, the first match wins.
+type remedy struct {
 	err    error
 	advice string
-}{
+}
+
+var copyRemedies = []remedy{
 	{transfer.ErrSourceChanged, "stop all clients of the source, then run the command again with --restart"},
 	{transfer.ErrMismatch, "the destination is not usable; run the command again with --restart"},
 	{transfer.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
@@ -171,7 +183,7 @@ var remedies = []struct {
 }
 
 // explain attributes err to one of the stores and adds a remedy.
-func (c *command) explain(err error) error {
+func (c *command) explain(err error, remedies []remedy) error {
 	if _, ok := errors.AsType[*transfer.SourceError](err); ok {
 		c.Select(c.from)
 	}

@@ -57,7 +57,7 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 		text += more
 		run = sess.NextCommand(k, f)
 	}
-	if advice := sess.advice(err, k, f); advice != "" {
+	if advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err)); advice != "" {
 		text += "; " + advice
 		run = ""
 	}
@@ -70,7 +70,7 @@ func (sess *Session) Outage(err error) queue.Finding {
 	f := clierr.DetailsOf(err)
 	text, run := sess.explain(err, k, f)
 	finding := queue.Finding{Code: diag.FindingUnavailable, Severity: queue.Outage}
-	advice := sess.advice(err, k, f)
+	advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err))
 	finding.Detail = strings.TrimSuffix(text, "; "+advice)
 	finding.Remedy = cmp.Or(advice, "correct what the error names")
 	if k.Err == queue.ErrFull {
@@ -80,13 +80,4 @@ func (sess *Session) Outage(err error) queue.Finding {
 		finding.Remedy = "run " + sess.redact(run)
 	}
 	return finding
-}
-
-// advice returns the remedy for an error that no command fixes, or "".
-func (sess *Session) advice(err error, k clierr.Kind, f clierr.Details) string {
-	advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err))
-	if advice == clierr.NoRepair && !sess.IsFile() {
-		return "this cannot be repaired; restore a backup of the database"
-	}
-	return advice
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/forms"
@@ -79,10 +80,11 @@ type Line struct {
 	Orphans   int64                  `json:"orphans"` // -1: not counted
 	Bytes     int64                  `json:"orphan_bytes"`
 	Owner     *holdfast.Owner        `json:"owner"`
+	Damage    []filestore.Fault      `json:"damage,omitempty"`
 }
 
 func lineOf(st filestore.Inspection) Line {
-	l := Line{Revision: st.Revision, Confirmed: st.Confirmed, Queues: map[string]forms.Queue{}, Orphans: st.Orphans, Bytes: st.OrphanBytes, Owner: st.Owner}
+	l := Line{Revision: st.Revision, Confirmed: st.Confirmed, Queues: map[string]forms.Queue{}, Orphans: st.Orphans, Bytes: st.OrphanBytes, Owner: st.Owner, Damage: st.Damage}
 	for name, q := range st.Queues {
 		l.Queues[name] = forms.QueueOf(q, st.Confirmed)
 	}
@@ -133,8 +135,15 @@ func Print(ctx context.Context, sess *session.Session, st filestore.Inspection) 
 			}
 		}
 	}
+	for _, f := range st.Damage {
+		sess.Printf("%s; %s\n", damageText(f), clierr.Salvage)
+	}
 	if st.Orphans == 0 {
 		sess.Printf("0 unused objects\n") // only with --orphans
 	}
 	PrintOrphans(sess, st.Orphans, st.OrphanBytes, -1)
+}
+
+func damageText(f filestore.Fault) string {
+	return fmt.Sprintf("the store is damaged: %s: %s", f.File, display.Printable(f.Reason))
 }

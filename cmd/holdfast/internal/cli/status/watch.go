@@ -194,6 +194,9 @@ func frame(sess *session.Session, v *Snapshot, rates map[string]Rates, width, he
 	if busy := v.busyText(); busy != "" {
 		lines = append(lines, style.Warn(display.Truncate(display.Printable(busy), width)))
 	}
+	for _, f := range v.Status.Damage {
+		lines = append(lines, style.Warn(display.Truncate(damageText(f), width)))
+	}
 	if len(v.Status.Queues) == 0 {
 		return append(lines, "no queues")
 	}

@@ -37,13 +37,17 @@ const operations = [
 const summary = (operation, { done, skipped, remaining }) =>
   `${operation.past} ${number(done)} of ${plural(done + skipped + remaining, "message")}`;
 
-const childLost =
-  "a required child was cancelled or purged. To run such a parent anyway, open it and choose “Run without children”.";
+const explanations = {
+  child_lost:
+    "a required child was cancelled or purged. To run such a parent anyway, open it and choose “Run without children”.",
+  doubtful:
+    "it was salvaged, and may have been finished or replaced. To run such a message anyway, open it and reprocess it.",
+};
 
 function Progress({ progress: { done, skipped, remaining, reasons } }) {
   const reason = ({ code, count, failed_name, message }) => html`
     <p class="notice warning">
-      ${`Skipped ${number(count)}, such as ${failed_name}: ${code === "child_lost" ? childLost : message}`}
+      ${`Skipped ${number(count)}, such as ${failed_name}: ${explanations[code] ?? message}`}
     </p>
   `;
   return html`

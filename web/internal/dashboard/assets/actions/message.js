@@ -12,6 +12,9 @@ export const failureOf = ({ failed_name, namespace, generation, attempts }) => (
   attempts,
 });
 
+const reprocess = (entry) =>
+  post("reprocess", failureOf(entry)).then(() => "Returned the message to its queue.");
+
 const actions = [
   {
     label: "Run now",
@@ -63,10 +66,17 @@ const actions = [
   {
     label: "Reprocess",
     title: "Reprocess this message?",
-    applies: (entry) => entry.state === "failed" && !entry.lost_child,
+    applies: (entry) => entry.state === "failed" && !entry.lost_child && !entry.doubtful,
     text: "It returns to its old position in the queue, and its failure count is reset.",
-    run: (entry) =>
-      post("reprocess", failureOf(entry)).then(() => "Returned the message to its queue."),
+    run: reprocess,
+  },
+  {
+    label: "Reprocess anyway",
+    title: "Reprocess this doubtful message?",
+    danger: true,
+    applies: (entry) => entry.state === "failed" && !entry.lost_child && entry.doubtful,
+    text: "It was salvaged from a damaged store, and may have been finished or replaced. Its work could be done twice.",
+    run: reprocess,
   },
   {
     label: "Start over",
