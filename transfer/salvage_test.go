@@ -165,7 +165,7 @@ func TestSalvageFailsTheParentOfALostChild(t *testing.T) {
 func TestSalvageOfACancelledFlow(t *testing.T) {
 	from := newFileStore(t)
 	must(from.EnqueueFlow(ctx, flowOf("root", flowOf("parent", flowOf("child")))))
-	must(from.Cancel(ctx, queue.Ref{Queue: "q", ID: "root"}))
+	must(from.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "q", ID: "root"}}))
 	create := creator(t, "file")
 	for _, test := range []struct {
 		damage            damagedKeys

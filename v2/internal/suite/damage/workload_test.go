@@ -81,7 +81,10 @@ func newLedger(t *testing.T, seed uint64) *ledger {
 	w.store = must(holdfast.Open(ctx, dir, o))
 	defer w.store.Close()
 	w.run(25)
-	w.cancel(w.enqueueFlow())
+	root := w.enqueueFlow()
+	must(w.store.Update(ctx, queue.CancelChange{Ref: root.ref})) // unlike Cancel, it leaves the descendants to a sweep
+	root.ended = true
+	w.endChildren(root)
 	for range w.IntN(6) {
 		w.enqueue("plain")
 	}
@@ -195,7 +198,6 @@ func (w *workload) enqueueFlow() *job {
 	return root
 }
 
-// cancel cancels a message. Its descendants end only at the next sweep.
 func (w *workload) cancel(j *job) {
 	if _, err := w.store.Cancel(ctx, j.ref); err == nil {
 		j.ended = true

@@ -13,7 +13,8 @@ import (
 )
 
 func TestStatusShowsADamagedIndex(t *testing.T) {
-	s := clitest.NewStore(t)
+	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
+	s.Must("init")
 	fill := func(name string) {
 		var lines strings.Builder
 		for i := range 1000 { // enough to flush the write buffer
