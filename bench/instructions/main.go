@@ -21,8 +21,8 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// warmUp is the number of messages in the run that is subtracted.
-const warmUp = 50
+// warmUp is the number of messages before counting starts.
+const warmUp = 30
 
 // A workload sends n messages through q.
 type workload func(ctx context.Context, q peer.Queue, n int) error
@@ -57,62 +57,71 @@ func main() {
 		if !ok {
 			log.Fatalf("unknown trial %q; use calls, eval, worker or asynq", name)
 		}
-		start, err := t.count(warmUp, "")
+		total, err := t.count(*messages, *keep)
 		if err != nil {
 			log.Fatal(err)
 		}
-		total, err := t.count(warmUp+*messages, *keep)
-		if err != nil {
-			log.Fatal(err)
-		}
-		fmt.Printf("%-7s %8d instructions per message\n", name, (total-start) / *messages)
+		fmt.Printf("%-7s %8d instructions per message\n", name, total / *messages)
 	}
 }
 
 var summary = regexp.MustCompile(`(?m)^summary: (\d+)`)
 
-// count returns all instructions of a new server that handles n messages.
-func (t trial) count(n int, profile string) (int, error) {
+// count returns the instructions that a new server needs for n messages. If keep
+// is not empty, it copies the profile to that file.
+func (t trial) count(n int, keep string) (int, error) {
 	dir, err := os.MkdirTemp("", "instructions")
 	if err != nil {
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	if profile == "" {
-		profile = filepath.Join(dir, "profile")
+	if err := t.serve(context.Background(), dir, n); err != nil {
+		return 0, err
 	}
-	profile, err = filepath.Abs(profile) // the server changes its directory
+	profile, err := os.ReadFile(filepath.Join(dir, "profile.2"))
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("does the server's binary have function names? %w", err)
 	}
-	if err := t.serve(context.Background(), dir, profile, n); err != nil {
-		return 0, err
+	if keep != "" {
+		if err := os.WriteFile(keep, profile, 0o644); err != nil {
+			return 0, err
+		}
 	}
-	text, err := os.ReadFile(profile)
-	if err != nil {
-		return 0, err
-	}
-	match := summary.FindSubmatch(text)
+	match := summary.FindSubmatch(profile)
 	if match == nil {
 		return 0, errors.New("the profile has no summary")
 	}
 	return strconv.Atoi(string(match[1]))
 }
 
-// serve runs the workload on a server under callgrind, and stops the server.
-func (t trial) serve(ctx context.Context, dir, profile string, n int) (err error) {
-	callgrind := []string{"valgrind", "--quiet", "--tool=callgrind", "--callgrind-out-file=" + profile}
-	// The server's periodic work would make the count depend on time.
-	server, err := peer.StartRedis(ctx, dir, callgrind, append([]string{"--hz", "1"}, t.settings...))
+// serve runs a server under callgrind, which writes start-up and warm-up to
+// profile.1 in dir, and the next n messages to profile.2.
+func (t trial) serve(ctx context.Context, dir string, n int) (err error) {
+	callgrind := []string{
+		"valgrind", "--quiet", "--tool=callgrind", "--callgrind-out-file=" + filepath.Join(dir, "profile"),
+		"--dump-before=echoCommand",
+		// The server's periodic work would make the count depend on time.
+		"--toggle-collect=serverCron", "--collect-atstart=yes",
+	}
+	server, stop, err := peer.StartRedis(ctx, dir, callgrind, append([]string{"--hz", "1"}, t.settings...))
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, server.Close()) }()
+	defer func() { err = errors.Join(err, stop()) }()
 	q, err := t.peer.Open(ctx, filepath.Join(dir, "queue"))
 	if err != nil {
 		return err
 	}
-	return errors.Join(t.run(ctx, q, n), q.Close())
+	defer func() { err = errors.Join(err, q.Close()) }()
+	for _, messages := range []int{warmUp, n} {
+		if err := t.run(ctx, q, messages); err != nil {
+			return err
+		}
+		if err := server.Echo(ctx, "").Err(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 var payload = []byte(`"` + strings.Repeat("x", load.PayloadBytes-2) + `"`)

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -69,11 +68,15 @@ func connectRedis(ctx context.Context, dir string) (*redisServer, error) {
 
 // StartRedis starts the server for the peers whose directories are in parent.
 // wrapper is a command that runs it, and settings are further arguments.
-func StartRedis(ctx context.Context, parent string, wrapper, settings []string) (io.Closer, error) {
+func StartRedis(ctx context.Context, parent string, wrapper, settings []string) (c *redis.Client, stop func() error, err error) {
 	if errNoRedis != nil {
-		return nil, errNoRedis
+		return nil, nil, errNoRedis
 	}
-	return dialRedis(ctx, parent, wrapper, settings)
+	s, err := dialRedis(ctx, parent, wrapper, settings)
+	if err != nil {
+		return nil, nil, err
+	}
+	return s.c, s.Close, nil
 }
 
 func dialRedis(ctx context.Context, parent string, wrapper, settings []string) (*redisServer, error) {
