@@ -37,6 +37,9 @@
 // script. Clearing and deleting a queue, Verify, and reads of all queues take
 // several scripts of bounded size. Status and Wait still report one revision.
 //
+// The first change loads the script as a function library, which stays on the
+// server. Where functions are denied or missing, the same script runs with EVAL.
+//
 // # Keys
 //
 // A store has three keys that always exist. They share a hash tag, so a store

@@ -46,6 +46,30 @@ func TestLuaErrorFailsOnlyItsCall(t *testing.T) {
 	}
 }
 
+// A library keeps the last header and queue in memory. Neither a failed run nor
+// another store on the server may leave a wrong one there.
+func TestRunsShareNoState(t *testing.T) {
+	server := startServer(t)
+	f, other, ctx := newFixture(t, server), newFixture(t, server), t.Context()
+	f.update(put("q", "a"), put("q", "b"))
+	other.update(put("q", "c"))
+	claim := queue.ClaimChange{Queue: "q", Options: queue.ClaimOptions{Max: 1}}
+	first, err := f.Update(ctx, claim)
+	f.is(err, nil)
+
+	failing := updateRequest(ctx, claim, queue.AckChange{}) // raises an error after the claim
+	f.r.Serve([]*request{failing})
+	if !conn.ScriptFailed(failing.err) {
+		t.Fatalf("got %v, want the script's error", failing.err)
+	}
+	second, err := f.Update(ctx, claim)
+	f.is(err, nil)
+	a, b := first[0].Claimed.Deliveries[0], second[0].Claimed.Deliveries[0]
+	if b.Receipt.ID != "b" || b.Fence != a.Fence+1 {
+		t.Errorf("claimed %s with fence %d after fence %d, want b with the next fence", b.Receipt.ID, b.Fence, a.Fence)
+	}
+}
+
 func TestDeniedBatchIsNotSplit(t *testing.T) {
 	f, ctx := newFixture(t, startServer(t)), t.Context()
 	batch := []*request{updateRequest(ctx, put("q", "a")), updateRequest(ctx, put("q", "b"))}

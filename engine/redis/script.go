@@ -12,13 +12,13 @@ import (
 var luaFiles embed.FS
 
 // The files are joined in this order. Each may use the local names of the shared
-// files before it. The local names of the other files are private, because Lua
-// allows only 200 at a time.
+// files before it. Lua allows only 200 local names in a function, so each private
+// file has a function of its own. The entry point, store.lua, comes last.
 const (
 	sharedFiles = `tx record index tables keys slot schedule lease enqueue claim settle checkpoint
 		meta note failed reap remove outcome unique limit group list history`
 	privateFiles = `cancel flow expire turn pause periodic clock status blocker facts
-		retain finished check transfer salvage wake store_change store`
+		retain finished check transfer salvage wake store_change`
 )
 
 // script returns the state machine.
@@ -30,9 +30,9 @@ func luaSource() string {
 		b.WriteString(luaFile(name))
 	}
 	for name := range strings.FieldsSeq(privateFiles) {
-		b.WriteString("do\n" + luaFile(name) + "end\n")
+		b.WriteString("do (function()\n" + luaFile(name) + "end)() end\n")
 	}
-	return b.String()
+	return b.String() + luaFile("store")
 }
 
 func luaFile(name string) string {

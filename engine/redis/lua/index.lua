@@ -33,7 +33,7 @@ local indexes -- by prefix
 local function index(prefix)
   local x = indexes[prefix]
   if not x then
-    x = setmetatable({nil, prefix = prefix, added = {}, removed = {}, sorted = false, ranges = false}, Index)
+    x = setmetatable({nil, prefix = prefix, added = {}, removed = {}, sorted = false}, Index)
     indexes[prefix] = x
   end
   return x
@@ -78,9 +78,9 @@ end
 -- removed. It remembers what it has read for the next scan of the same range.
 function Index:stored(from, to, limit)
   local prefix, name = self.prefix, from .. '\0' .. to
-  local range = self.ranges[name] or {first = 1, resume = '[' .. prefix .. from}
+  local range = self.ranges[name] or {nil, first = 1, resume = '[' .. prefix .. from}
   self.ranges[name] = range
-  local list, i = {}, range.first
+  local list, i = {nil}, range.first
   while #list < limit do
     if not range[i] and range.resume then
       local want = max(limit - #list, #range)
@@ -105,22 +105,27 @@ function Index:entry(member)
   return {index = self, member = member, key = sub(member, 1, tab - 1), id = sub(member, tab + 1)}
 end
 
+-- sortAdded returns the added members in order.
+function Index:sortAdded()
+  -- Members are mostly added in order, which needs one comparison each.
+  local sorted, seen, ordered = {}, {}, true
+  for _, member in ipairs(self) do
+    if self.added[member] and not seen[member] then
+      local n = #sorted
+      ordered = ordered and (n == 0 or less(sorted[n], member))
+      sorted[n + 1], seen[member] = member, true
+    end
+  end
+  if not ordered then table.sort(sorted, less) end
+  return sorted
+end
+
 -- entries returns the first limit entries in [from, to).
 function Index:entries(from, to, limit)
   if not self.sorted then
-    self.sorted, self.ranges = {}, {}
-    -- Members are mostly added in order, which needs one comparison each.
-    local seen, ordered = {}, true
-    for _, member in ipairs(self) do
-      if self.added[member] and not seen[member] then
-        local n = #self.sorted
-        ordered = ordered and (n == 0 or less(self.sorted[n], member))
-        self.sorted[n + 1], seen[member] = member, true
-      end
-    end
-    if not ordered then table.sort(self.sorted, less) end
+    self.sorted, self.ranges = self[1] and self:sortAdded() or {}, {}
   end
-  local list, stored, added = {}, self:stored(from, to, limit), self.sorted
+  local list, stored, added = {nil}, self:stored(from, to, limit), self.sorted
   local i, j = 1, search(added, from)
   for n = 1, limit do
     if added[j] and less(added[j], stored[i] or to) then
@@ -147,15 +152,13 @@ end
 -- indexChanges returns the arguments of ZADD and of ZREM.
 local function indexChanges()
   local add, remove = newList(8), newList(4)
-  for prefix, x in pairs(indexes) do
-    for member in pairs(x.added) do
-      if not x.removed[member] then
-        local n = #add
-        add[n + 1], add[n + 2] = '0', prefix .. member
-      end
+  for prefix, x in next, indexes do
+    local added, removed = x.added, x.removed
+    for member in next, added do
+      if not removed[member] then append(add, '0', prefix .. member) end
     end
-    for member in pairs(x.removed) do
-      if not x.added[member] then remove[#remove + 1] = prefix .. member end
+    for member in next, removed do
+      if not added[member] then remove[#remove + 1] = prefix .. member end
     end
   end
   return add, remove

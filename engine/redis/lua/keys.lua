@@ -4,13 +4,15 @@ local RANK_LEASED, RANK_QUEUED, RANK_ABSENT = '0 ', '1 ', '2 '
 local NEVER = 'z' -- sorts after every number
 
 -- number encodes n so that byte order is numeric order: a7, b42, c100.
-local numbers
+-- Formatting is slow, and the next runs need many of the same numbers.
+local numbers, numberCount = {}, 0
 local function number(n)
   local text = numbers[n]
   if not text then
     text = decimal(n)
     text = string.char(96 + #text) .. text
-    numbers[n] = text
+    if numberCount == 256 then numbers, numberCount = {}, 0 end
+    numbers[n], numberCount = text, numberCount + 1
   end
   return text
 end
@@ -83,6 +85,7 @@ end
 
 -- indexKeys returns a slot's entries: an Index, a member, an Index, and so on.
 function Queue:indexKeys(id, s)
+  if not s.front then return NONE end
   if not s.indexKeys then
     s.indexKeys = newList(6)
     if s.Claimed then addIndexKeys(s.indexKeys, self, id, s, s.Claimed) end

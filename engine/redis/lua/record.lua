@@ -65,7 +65,8 @@ local function messages(s)
 end
 
 -- Each kind of record converts to and from an array. decode raises an error
--- for an array that the transitions could not use.
+-- for an array that the transitions could not use. reuse marks a kind that a later
+-- run may take from memory (see tables.lua).
 
 local slotRecord = {
   encode = function(s) return {encodeMessage(s.Pending), encodeMessage(s.Claimed)} end,
@@ -87,6 +88,7 @@ local NO_GROUPS = {LastTurn = 0, UngroupedTurn = 0, Review = '', ReviewBefore = 
 local NO_PAUSE = {At = 0, Until = 0}
 
 local queueRecord = {
+  reuse = true,
   encode = checkTable,
   decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 16) and a end,
 }
@@ -125,6 +127,7 @@ local function decodeQueue(a)
       Reaped = a[19], Failed = a[20], Reprocessed = a[21], Cleared = a[22], Purged = a[23], Damaged = a[24],
       Cancelled = a[28] or 0, Expired = a[37] or 0,
     },
+    name = nil, stored = nil, touched = nil, -- space for the fields of a working copy
   }
 end
 

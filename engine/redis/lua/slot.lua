@@ -126,23 +126,22 @@ local function countMessage(counts, m, sign)
 end
 
 -- account adds (sign 1) or removes (-1) the counts of s, and those of its index
--- entries that other does not have.
-local function account(q, id, s, other, sign)
-  if not s.front then return end
-  local keys, kept, n = q:indexKeys(id, s), q:indexKeys(id, other.front and other or EMPTY_SLOT), q.Counts
+-- keys that are not in kept.
+local function account(q, s, keys, kept, sign)
   for i = 1, #keys, 2 do
     if not contains(kept, keys[i], keys[i + 1]) then keys[i]:set(keys[i + 1], sign > 0) end
   end
-  if s.Claimed then countMessage(n, s.Claimed, sign) end
-  if s.Pending then countMessage(n, s.Pending, sign) end
+  if s.Claimed then countMessage(q.Counts, s.Claimed, sign) end
+  if s.Pending then countMessage(q.Counts, s.Pending, sign) end
   if s.front.Meta or s.Pending and s.Pending.Meta then q:accountMeta(s, sign) end
 end
 
 -- writeSlot stores s as it is, and updates the indexes and counts.
 function Queue:writeSlot(id, old, s)
   set(slotRecord, 'slot ' .. self.name .. ' ' .. id, s.front and s or false)
-  account(self, id, old, s, -1)
-  account(self, id, s, old, 1)
+  local oldKeys, keys = self:indexKeys(id, old), self:indexKeys(id, s)
+  if old.front then account(self, old, oldKeys, keys, -1) end
+  if s.front then account(self, s, keys, oldKeys, 1) end
   if self.Counts.grouped > 0 or self.Groups.LastTurn > 0 then self:countInGroups(old, s) end
   self.touched = true
 end

@@ -25,7 +25,7 @@ end
 function tx.update(request)
   local mark, payloads = undoTop, #tx.payloads
   workBefore = work
-  tx.previous = tx.queues or {} -- merged calls mostly use the same queue
+  tx.previous = tx.queues or NONE -- merged calls mostly use the same queue
   tx.queues, tx.promoted, tx.delivered, tx.bytes = {}, 0, 0, 0
   if tx.ticked or tx.removing then tx.ticked, tx.removing = nil, nil end
   if tx.lateChecked or tx.uncapped then tx.lateChecked, tx.moreLate, tx.uncapped = nil, nil, nil end
@@ -42,7 +42,7 @@ function tx.update(request)
 end
 
 local function run()
-  local args, results = tx.args, {}
+  local args, results = tx.args, {nil}
   for i = FIRST_OPERATION, #args do
     results[#results + 1] = tx.update(args[i])
     if work > STEP_WORK then break end -- the client sends the rest again
@@ -70,14 +70,16 @@ return function(keys, args)
     args = args, storeID = args[1], random = args[2], writing = args[2] ~= '',
     now = now, micros = 999, -- now is rounded down, and no delay may end early
     events = {}, payloads = {}, payloadNames = {},
+    -- Declaring these saves growing the table.
+    header = nil, previous = nil, queues = nil, promoted = 0, delivered = 0, bytes = 0, tokens = nil, tokenPrefix = nil,
   }, inherit)
   if args[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(args[3]) end
-  work, undo, undoTop = 0, newList(60), 0
-  indexes, numbers, stored, written, kinds, newPayloads = {}, {}, {}, {}, {}, {}
+  work, undo, undoTop = 0, newList(40), 0
+  indexes, stored, written, kinds, newPayloads = {}, {}, {}, {}, {}
 
   local reply = once(run, attach)
 
   -- A large run must not hold its memory until the next one.
-  tx, undo, indexes, numbers, stored, written, kinds, newPayloads = nil, nil, nil, nil, nil, nil, nil, nil
+  tx, undo, indexes, stored, written, kinds, newPayloads = nil, nil, nil, nil, nil, nil, nil
   return reply
 end

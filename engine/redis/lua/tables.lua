@@ -11,7 +11,15 @@ local function decodeWith(kind, data)
   return kind.decode(cmsgpack.unpack(data))
 end
 
+-- Nearly every run reads the header and a queue that the previous commit wrote. A
+-- library keeps those, and skips decoding while the server has the same bytes.
+local lastData, lastRecords = NONE, NONE -- by key
+
 local function decode(kind, key, data)
+  if data and lastData[key] == data then
+    lastData[key] = nil -- this run may change the record and then fail
+    return lastRecords[key]
+  end
   local ok, record = pcall(decodeWith, kind, data)
   return ok and record or refuse('inconsistent', 'unreadable record', key)
 end
@@ -61,6 +69,13 @@ local function keysPresent()
   return redis.call('EXISTS', RECORDS, INDEX, PAYLOADS) > 0
 end
 
+local function expect(want, command, key, ...)
+  local got = redis.pcall(command, key, ...)
+  if got == want then return end
+  if type(got) == 'table' and not find(got.err, 'WRONGTYPE') then error(got) end
+  refuse('inconsistent', 'something else has changed or deleted the key', key)
+end
+
 -- begin reads the header and checks that the keys are as the last commit left
 -- them. A store that has lost a key or an entry must not look empty.
 function tx.begin()
@@ -73,12 +88,6 @@ function tx.begin()
   if fields[1] ~= FORMAT then refuse('unknownFormat', sub(fields[1], 1, 40), FORMAT) end
   local h = decode(plainRecord, 'header', fields[2])
   if tx.storeID ~= '' and tx.storeID ~= h.ID then refuse('vanished') end
-
-  local function expect(want, command, key, ...)
-    local got = redis.pcall(command, key, ...)
-    if type(got) == 'table' and not find(got.err, 'WRONGTYPE') then error(got) end
-    if got ~= want then refuse('inconsistent', 'something else has changed or deleted the key', key) end
-  end
   expect(h.Records, 'HLEN', RECORDS)
   expect(h.Entries, 'ZCARD', INDEX)
   expect(1, 'HEXISTS', PAYLOADS, marker(h.ID)) -- one lost payload fails only its message
@@ -102,43 +111,54 @@ function calls.open()
   return tx.header.ID
 end
 
+local function requirePermission(command, key, list)
+  if list[1] and not redis.acl_check_cmd(command, key, '0', '0') then
+    error(redis.error_reply('NOPERM this user may not run ' .. command .. ' on ' .. key))
+  end
+end
+
+local function write(command, key, list)
+  local n = #list
+  for i = 1, n, 2000 do -- unpack fails near 8,000 values
+    redis.call(command, key, unpack(list, i, n < i + 1999 and n or i + 1999))
+  end
+end
+
 -- commit writes the buffered changes. The server does not roll a script back, so
 -- everything that can fail comes before the first write.
 function tx.commit()
-  local h, put, delete, putPayloads, deletePayloads = tx.header, newList(8), {}, newList(2), {}
-  local function pair(list, key, value)
-    local n = #list
-    list[n + 1], list[n + 2] = key, value
-  end
-  for key, record in pairs(written) do
+  local h, put, delete, putPayloads, deletePayloads = tx.header, newList(8), {}, {nil, nil}, {}
+  lastData, lastRecords = {header = false}, {header = h}
+  for key, record in next, written do
     if record then
-      pair(put, key, cmsgpack.pack(kinds[key].encode(record)))
+      local kind = kinds[key]
+      local data = cmsgpack.pack(kind.encode(record))
+      append(put, key, data)
+      if kind.reuse then lastData[key], lastRecords[key] = data, record end
       if not stored[key] then h.Records = h.Records + 1 end
     elseif stored[key] then
       delete[#delete + 1] = key
     end
   end
-  for name, data in pairs(newPayloads) do
-    if data then pair(putPayloads, name, data) else deletePayloads[#deletePayloads + 1] = name end
+  for name, data in next, newPayloads do
+    if data then append(putPayloads, name, data) else deletePayloads[#deletePayloads + 1] = name end
   end
   local add, remove = indexChanges()
   h.Revision, h.Records = h.Revision + 1, h.Records - #delete
   h.Entries, h.Payloads = h.Entries + #add / 2 - #remove, h.Payloads + #putPayloads / 2 - #deletePayloads
-  pair(put, 'header', cmsgpack.pack(h))
-  if h.Revision == 0 then pair(put, 'format', FORMAT) end
+  lastData.header = cmsgpack.pack(h)
+  append(put, 'header', lastData.header)
+  if h.Revision == 0 then append(put, 'format', FORMAT) end
 
-  local writes = {
-    {'HSET', PAYLOADS, putPayloads}, {'HSET', RECORDS, put}, {'ZADD', INDEX, add},
-    {'ZREM', INDEX, remove}, {'HDEL', RECORDS, delete}, {'HDEL', PAYLOADS, deletePayloads},
-  }
-  for _, w in ipairs(writes) do
-    if w[3][1] and not redis.acl_check_cmd(w[1], w[2], '0', '0') then
-      error(redis.error_reply('NOPERM this user may not run ' .. w[1] .. ' on ' .. w[2]))
-    end
-  end
-  for _, w in ipairs(writes) do
-    for i = 1, #w[3], 2000 do -- unpack fails near 8,000 values
-      redis.call(w[1], w[2], unpack(w[3], i, min(i + 1999, #w[3])))
-    end
-  end
+  requirePermission('HSET', PAYLOADS, putPayloads)
+  requirePermission('ZADD', INDEX, add)
+  requirePermission('ZREM', INDEX, remove)
+  requirePermission('HDEL', RECORDS, delete)
+  requirePermission('HDEL', PAYLOADS, deletePayloads)
+  write('HSET', RECORDS, put) -- if this is denied, nothing has been written
+  write('HSET', PAYLOADS, putPayloads)
+  write('ZADD', INDEX, add)
+  write('ZREM', INDEX, remove)
+  write('HDEL', RECORDS, delete)
+  write('HDEL', PAYLOADS, deletePayloads)
 end

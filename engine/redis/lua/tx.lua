@@ -3,13 +3,15 @@
 -- rules. Capitalized fields are those of the Go types (see codec.go).
 --
 -- As a function library, these files run once and serve many runs and stores. So
--- keep the state of a run in tx, or in a variable that store.lua resets.
+-- keep the state of a run in tx, or in a variable that store.lua resets. Only the
+-- caches of tables.lua and keys.lua outlive a run.
 --
 -- One run of the script is one transaction of one or more operations. It buffers
 -- every write until tx.commit, so an error of any kind changes nothing.
 
 local type, pairs, ipairs, min, max = type, pairs, ipairs, math.min, math.max
-local byte, find, sub = string.byte, string.find, string.sub
+local byte, find, sub, format = string.byte, string.find, string.sub, string.format
+local assert, next, pcall, unpack, setmetatable = assert, next, pcall, unpack, setmetatable
 
 local MAX_NUMBER = 2 ^ 53 - 1
 local MAX_CLAIM = 10000 -- queue.MaxClaim
@@ -42,9 +44,15 @@ local function catchAbort(f, ...)
 end
 
 -- newList returns an empty list with capacity n. Growing a small table step by
--- step costs more than most transitions.
+-- step costs more than most transitions. {nil} is the same for one element.
 local function newList(n)
   return {unpack(calls, 1, n)} -- n nils
+end
+
+local function append(list, a, b)
+  local n = #list
+  list[n + 1] = a
+  list[n + 2] = b
 end
 
 local work, workBefore -- of the script, and of its earlier operations
@@ -58,8 +66,12 @@ end
 local undo, undoTop
 
 local function onRollback(f, a, b, c)
-  undo[undoTop + 1], undo[undoTop + 2], undo[undoTop + 3], undo[undoTop + 4] = f, a, b, c
-  undoTop = undoTop + 4
+  local log, top = undo, undoTop
+  log[top + 1] = f
+  log[top + 2] = a
+  log[top + 3] = b
+  log[top + 4] = c
+  undoTop = top + 4
 end
 
 -- assign sets t[key] as a change of the transaction.
@@ -80,8 +92,10 @@ function tx.revision()
 end
 
 -- Lua's own conversion of a number keeps only 14 digits, and %d may have 32 bits.
+local INTEGER = format('%d', MAX_NUMBER) == '9007199254740991' and '%d' or '%.0f'
+
 local function decimal(n)
-  return string.format(n < 2 ^ 31 and '%d' or '%.0f', n)
+  return format(INTEGER, n)
 end
 
 local function increment(n, what)
@@ -97,5 +111,5 @@ function tx.newToken()
     tx.tokens, tx.tokenPrefix = 0, sub(redis.sha1hex(tx.random .. decimal(now)), 1, 24)
   end
   tx.tokens = tx.tokens + 1
-  return string.format('%s.%d', tx.tokenPrefix, tx.tokens - 1)
+  return format('%s.%d', tx.tokenPrefix, tx.tokens - 1)
 end

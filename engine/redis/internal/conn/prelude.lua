@@ -1,4 +1,5 @@
 -- Precedes every script, and defines now, notify and once for it.
+local redis, cmsgpack = redis, cmsgpack -- a library reaches globals through a metatable
 local now, notify, once, enter
 do
   local channel, lane, expires, sequence, mode
@@ -41,17 +42,14 @@ do
         return redis.error_reply('NOPERM this user may not run SET')
       end
       local record = redis.call('GET', lane)
-      local last, stored = 0, nil
-      if record then
-        last, stored = cmsgpack.unpack(record)
-      end
+      local last = record and select(2, cmsgpack.unpack_one(record)) or 0
       if last > sequence or last == sequence and mode ~= 'resolve' then
         return redis.error_reply('SUPERSEDED the operation was already resolved')
       end
       if mode ~= 'resolve' then
         reply, wrote = run()
       elseif last == sequence then
-        reply = stored
+        reply = select(2, cmsgpack.unpack(record))
       end
       -- A record without a reply stops a delayed original. Writing in the other
       -- cases makes fsync and WAITAOF cover all that the reply depends on.
