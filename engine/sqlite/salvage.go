@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"fmt"
+	"strings"
 
 	"example.com/holdfast/engine/sqlite/internal/tables"
 	"example.com/holdfast/internal/core"
@@ -27,6 +29,9 @@ type salvageConn struct{ *conn }
 func (c salvageConn) Query(query string, args, dest []any, next func() bool) error {
 	c.failed = nil
 	err := c.conn.Query(query, args, dest, next)
+	if err != nil && strings.Contains(err.Error(), "no such column") { // the table's definition is damaged
+		err = fmt.Errorf("%w: %w", err, queue.ErrCorrupt)
+	}
 	return cmp.Or(c.interrupt.Err(), err)
 }
 

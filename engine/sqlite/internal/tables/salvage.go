@@ -145,11 +145,11 @@ func (r *tableReader) readListedRows() (listedAll bool, err error) {
 		return false, nil
 	}
 	keyColumns := r.defaults[:r.keys]
-	var missed []row
+	missed := map[string]row{} // by primaryKey
 	err = r.queryText("SELECT "+join(keyColumns, "", ", ")+" FROM "+r.name+" INDEXED BY "+r.index, nil, r.keys, func(texts [][]byte) {
 		row := r.newRow()
-		if !r.seen[primaryKey(texts)] && setColumns(row.columns(nil), texts) == nil {
-			missed = append(missed, row)
+		if id := primaryKey(texts); !r.seen[id] && setColumns(row.columns(nil), texts) == nil {
+			missed[id] = row
 		}
 	})
 	if err != nil && !damaged(err) {
@@ -159,17 +159,29 @@ func (r *tableReader) readListedRows() (listedAll bool, err error) {
 	if !listedAll {
 		r.damage = append(r.damage, fmt.Sprintf("index %s: %v", r.index, err))
 	}
-	for _, row := range missed {
-		before := len(r.seen)
-		err := r.readRows("WHERE "+join(keyColumns, " = ?", " AND "), values(nil, row.columns(nil)[:r.keys])...)
-		if err != nil && !damaged(err) {
+	for _, id := range slices.Sorted(maps.Keys(missed)) {
+		row := missed[id]
+		if err := r.lookUp(row); err != nil {
 			return false, err
 		}
-		if key := row.key(); len(r.seen) == before {
+		if key := row.key(); !r.seen[id] {
 			r.lose(key, key+"\x00", "%s: the row of %q is lost", r.name, key)
 		}
 	}
 	return listedAll, nil
+}
+
+// lookUp reads the row with the primary key of want, if it can. It searches from
+// both sides, because SQLite reaches a row on an inner page through a leaf beside it.
+func (r *tableReader) lookUp(want row) error {
+	key := want.columns(nil)[:r.keys]
+	for _, side := range []struct{ compare, order string }{{">=", ""}, {"<=", " DESC"}} {
+		clause := fmt.Sprintf("WHERE (%s) %s (%s) ORDER BY %s LIMIT 1", join(key, "", ", "), side.compare, placeholders(r.keys), join(key, side.order, ", "))
+		if err := r.readRows(clause, values(nil, key)...); err != nil && !damaged(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // readRows keeps the selected rows that it has not seen before.

@@ -45,6 +45,9 @@ func StoredVersion(c Conn) (version int64, err error) {
 	if err != nil {
 		return 0, err
 	}
+	if !hasVersion && found["holdfast_payloads"] {
+		return 0, corrupt("holdfast_store is missing or has no version")
+	}
 	if !hasVersion {
 		return 0, fmt.Errorf("the database has holdfast_ tables, but no schema version in holdfast_store; use another database: %w", queue.ErrVersion)
 	}
