@@ -82,7 +82,8 @@ its own shard of a cluster. The calculation assumes that:
 - A message has %d bytes and succeeds at once, without keys, groups, checkpoints or retention.
 - Each process uses few stores. Spreading its calls over all of them leaves few to share a script.
 - A network round trip to clients and replicas adds latency, but no CPU time on the primary.
-- The number of waiting workers does not change the cost of a message.
+- A message costs the same however many workers wait, and idle workers cost nothing.
+  [Many waiting workers](internals/waiting.md) measures both.
 
 `, 100*(1-plannedLoad), load.PayloadBytes)
 	r.memory(w)

@@ -88,7 +88,8 @@ When comparing queues, the benchmark checks every delivered payload and each que
 It fails if a message is lost, altered or duplicated.
 
 The [full results](../bench/results.md) have every comparison and each queue's configuration.
-[Backlogs](internals/backlogs.md) has Holdfast's costs by backlog shape and size. The
+[Backlogs](internals/backlogs.md) has Holdfast's costs by backlog shape and size, and
+[Many waiting workers](internals/waiting.md) by the number of workers. The
 [comparison](comparison.md) with River, asynq and BullMQ covers features and guarantees.
 
 `,
