@@ -22,12 +22,13 @@ type worker struct {
 	stop      context.CancelFunc
 	kill      context.CancelFunc
 
-	jobs     []*job
-	results  chan result
-	returned chan func() // callbacks of finished store calls
-	calling  bool        // a store call is in progress
-	woken    chan error  // results of WaitDue
-	watching *watch
+	jobs      []*job
+	results   chan result
+	returned  chan func() // callbacks of finished store calls
+	calling   bool        // a store call is in progress
+	woken     chan error  // results of WaitDue
+	watching  *watch
+	claimedAt time.Time // when the last claim returned
 
 	sideCalls  int  // Reap, FirePeriodic and WaitCancelled calls in progress
 	firing     bool // one of them is FirePeriodic

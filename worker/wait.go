@@ -14,6 +14,11 @@ const (
 	emptyWakeupPause = 50 * time.Millisecond
 )
 
+// maxFullWatch is how long a full worker keeps waiting for its empty queues. A
+// busy worker saves empty claims that way. But a store may wake only one waiter for
+// a message, so a worker with long handlers leaves that to those with a free slot.
+const maxFullWatch = 100 * time.Millisecond
+
 // A watch is a WaitDue call in progress. It runs alongside other store calls.
 type watch struct {
 	names  []string
@@ -24,6 +29,7 @@ type watch struct {
 
 // watch keeps a WaitDue call running for the empty queues.
 func (w *worker) watch() {
+	w.unwatchIfFull()
 	var empty []string
 	if w.phase == running {
 		for _, s := range w.sources {
@@ -46,6 +52,16 @@ func (w *worker) watch() {
 	ctx, cancel := context.WithCancel(w.claimCtx)
 	w.watching = &watch{names: empty, began: w.now, cancel: cancel}
 	go func() { w.woken <- w.store.WaitDue(ctx, empty...) }()
+}
+
+func (w *worker) unwatchIfFull() {
+	if w.watching == nil || len(w.jobs) < w.o.Concurrency || !w.due(w.claimedAt.Add(maxFullWatch)) {
+		return
+	}
+	w.unwatch()
+	for _, s := range w.sources {
+		s.empty = false
+	}
 }
 
 func (w *worker) unwatch() {

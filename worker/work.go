@@ -147,6 +147,7 @@ func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	found := len(c.Deliveries) + len(c.Damaged)
 	s.source.claims.reset()
 	s.source.empty = found < s.n
+	w.claimedAt = w.now
 	s.source.fireAt = w.now.Add(fireAfter)
 	if found > 0 {
 		w.emptyWakeups = 0

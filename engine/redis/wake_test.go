@@ -309,6 +309,20 @@ func TestEveryMessageFindsAWorker(t *testing.T) {
 	}
 }
 
+// A worker that one queue has filled must not be woken for another.
+func TestFullWorkersLeaveTheLine(t *testing.T) {
+	f := newFleet(t, startServer(t), 4)
+	started := f.work(runUntilDone, "a", "b")
+	f.enqueue("b", 3, queue.Message{})
+	f.await(started, 3)
+	redistest.Await(t, "one worker in line", func() bool {
+		line := f.r.conn.Key(f.r.dueTopic("a"))
+		return strings.HasSuffix(fmt.Sprint(f.server.Must(t, "PUBSUB", "SHARDNUMSUB", line)), " 1]")
+	})
+	f.enqueue("a", 1, queue.Message{})
+	f.await(started, 4)
+}
+
 // A waiter that leaves without a claim passes on its wake-up and its timer. With
 // four waiters, the one backup is not enough.
 func TestHandOver(t *testing.T) {

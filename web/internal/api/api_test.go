@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -250,6 +251,20 @@ func TestClaimReapsWhileItWaits(t *testing.T) {
 		}
 		if took := time.Since(began); took != 2*reapEvery {
 			t.Errorf("the claim returned after %v, want %v", took, 2*reapEvery)
+		}
+	})
+}
+
+func TestWaitingClaimsShareTheirReaps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFixture(t)
+		var claims sync.WaitGroup
+		for range 8 {
+			claims.Go(func() { _, _ = s.post("/v1/claim", `{"queue":"mail","lease_ms":1000,"wait_ms":24000}`) })
+		}
+		claims.Wait()
+		if got, want := s.store.reaps.Load(), int64(8+24*time.Second/reapEvery); got != want {
+			t.Errorf("got %d reaps, want %d: one for each request and one for each interval", got, want)
 		}
 	})
 }

@@ -84,15 +84,52 @@ func (s *Server) takeWaitSlot() error {
 	}
 }
 
-// waitDue waits for a message, but no longer than the reap interval, because a
-// lease expiry does not wake waiters.
+// waitDue waits for a message. It reaps meanwhile, because a lease expiry does not
+// wake waiters. The requests that wait for one queue share that work.
 func (s *Server) waitDue(ctx context.Context, name string) error {
-	step, done := context.WithTimeout(ctx, reapEvery)
-	defer done()
-	err := s.Store.WaitDue(step, name)
-	if err != nil && step.Err() != nil && ctx.Err() == nil {
-		return nil
+	ctx, cancel := context.WithCancel(ctx)
+	failed := make(chan error, 1)
+	go func() {
+		defer cancel()
+		failed <- s.reapUntilDone(ctx, name)
+	}()
+	err := s.Store.WaitDue(ctx, name)
+	cancel()
+	return cmp.Or(<-failed, err)
+}
+
+func (s *Server) reapUntilDone(ctx context.Context, name string) error {
+	for wait := reapEvery; ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(wait):
+		}
+		var mine bool
+		if mine, wait = s.takeReapTurn(name); !mine {
+			continue
+		}
+		if err := s.reapQueue(ctx, name); err != nil && ctx.Err() == nil {
+			return err
+		}
 	}
+}
+
+// takeReapTurn reports whether the caller should reap a queue now, and the time
+// until the next turn.
+func (s *Server) takeReapTurn(name string) (mine bool, next time.Duration) {
+	s.reapMu.Lock()
+	defer s.reapMu.Unlock()
+	if last, ok := s.reapTimes.Get(name); ok && time.Since(last) < reapEvery {
+		return false, reapEvery - time.Since(last)
+	}
+	s.reapTimes.Add(name, time.Now())
+	return true, reapEvery
+}
+
+func (s *Server) reapQueue(ctx context.Context, name string) error {
+	_, err := s.Store.Reap(ctx, queue.ReapOptions{Queues: []string{name}})
+	_, err = s.resolve(ctx, err)
 	return err
 }
 
@@ -102,8 +139,7 @@ func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions
 	if err := rules.CheckQueue(name); err != nil {
 		return claimedLine{}, err
 	}
-	_, err := s.Store.Reap(ctx, queue.ReapOptions{Queues: []string{name}})
-	if _, err = s.resolve(ctx, err); err != nil {
+	if err := s.reapQueue(ctx, name); err != nil {
 		return claimedLine{}, err
 	}
 	c, err := s.Store.Claim(ctx, name, o)

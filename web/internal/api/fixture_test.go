@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"example.com/holdfast/engine/memory"
@@ -25,6 +26,8 @@ type hookStore struct {
 	acks    func(ctx context.Context) error                 // called before an ack
 	waits   func(ctx context.Context, q ...string) error    // nil: the store's own
 	status  func(queue.StatusOptions) (queue.Status, error) // nil: the store's own
+
+	reaps atomic.Int64 // counted
 
 	health func(context.Context, queue.HealthOptions) (queue.Health, error) // nil: the store's own
 }
@@ -69,6 +72,11 @@ func (s *hookStore) AckWithResult(ctx context.Context, r queue.Receipt, result [
 		}
 	}
 	return s.Store.AckWithResult(ctx, r, result)
+}
+
+func (s *hookStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	s.reaps.Add(1)
+	return s.Store.Reap(ctx, o)
 }
 
 func (s *hookStore) WaitDue(ctx context.Context, queues ...string) error {

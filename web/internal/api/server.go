@@ -52,6 +52,9 @@ type Server struct {
 	history    map[string]*timeline.Ring // by range
 	selections *lru.Cache[string, *selection]
 	claimTimes *lru.Cache[queue.Receipt, time.Time]
+
+	reapMu    sync.Mutex
+	reapTimes *lru.Cache[string, time.Time] // by queue: when a waiting claim last reaped it
 }
 
 // New returns a server for store.
@@ -70,6 +73,7 @@ func New(store queue.Store, c Config) *Server {
 	// lru.New fails only for a size below 1.
 	s.selections, _ = lru.New[string, *selection](maxSelections)
 	s.claimTimes, _ = lru.New[queue.Receipt, time.Time](maxTimedClaims)
+	s.reapTimes, _ = lru.New[string, time.Time](max(c.MaxWaiters, 1))
 	for _, r := range routes {
 		s.mux.Handle(r.method+" "+r.path, s.routeHandler(r))
 	}

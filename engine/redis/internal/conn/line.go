@@ -74,7 +74,7 @@ func (c *Conn) endCheck(w *waiter, began time.Time, again time.Duration) {
 	for _, t := range w.topics {
 		c.checkAfter(t, again)
 		if t.lastLeft.Before(began) {
-			t.reviewAt = time.Time{}
+			t.firstLeft = time.Time{}
 		}
 	}
 }

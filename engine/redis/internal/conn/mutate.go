@@ -50,6 +50,7 @@ func (c *Conn) freeLane(op operation) {
 // another. If that fails too, it returns a *queue.UncertainError without results.
 // Cancelling ctx stops the retries but not an exchange in progress.
 func (c *Conn) Mutate(ctx context.Context, call Call) (reply valkey.ValkeyMessage, err error) {
+	defer c.beginChange()()
 	op := c.takeLane()
 	m := modeRun
 	if c.config.Replicas > 0 && !call.Poll {

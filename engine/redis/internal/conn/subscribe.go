@@ -1,14 +1,18 @@
 package conn
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
 )
 
-// linger is how long a subscription outlasts its last waiter, who often returns
-// at once.
-const linger = 20 * time.Millisecond
+// A subscription outlasts its last waiter, who often claims a message and returns.
+// It lasts until the handle has made no change for linger, but at most maxLinger.
+const (
+	linger    = 20 * time.Millisecond
+	maxLinger = 150 * time.Millisecond
+)
 
 // A topic is the state of one subscription. Conn.mu guards it.
 type topic struct {
@@ -16,9 +20,8 @@ type topic struct {
 	waiters    []*waiter // oldest first
 	subscribed bool
 
-	// Waiters have left since the topic was last reviewed, unless reviewAt is zero.
-	reviewAt time.Time
-	lastLeft time.Time
+	// When waiters have left. firstLeft is zero once nothing remains to do about it.
+	firstLeft, lastLeft time.Time
 
 	line *line // nil if every waiter receives every notification
 }
@@ -31,6 +34,9 @@ type subscriptions struct {
 	changed  chan struct{}     // capacity 1
 	seat     string
 	handOver func(ctx context.Context, lines []string)
+
+	changing    int // calls of Mutate in progress
+	lastChanged time.Time
 }
 
 func signal(c chan struct{}) bool {
@@ -104,8 +110,8 @@ func (c *Conn) serve(l *listener) {
 		}
 		c.subscribed(r.added)
 		var timer <-chan time.Time
-		if !r.next.IsZero() {
-			timer = time.After(time.Until(r.next))
+		if r.again > 0 {
+			timer = time.After(r.again)
 		}
 		ping = false
 		select {
@@ -122,9 +128,9 @@ func (c *Conn) serve(l *listener) {
 // A review lists what the subscriber must do now.
 type review struct {
 	added                  []*topic
-	subscribe, unsubscribe []string // channels
-	handOver               []string // lines
-	next                   time.Time
+	subscribe, unsubscribe []string      // channels
+	handOver               []string      // lines
+	again                  time.Duration // until the next review; 0: none is due
 }
 
 // review forgets the topics that nobody has returned to.
@@ -137,16 +143,14 @@ func (c *Conn) review() (r review) {
 			r.added = append(r.added, t)
 			r.subscribe = append(r.subscribe, c.channels(t)...)
 		}
-		if t.reviewAt.IsZero() {
+		if t.firstLeft.IsZero() {
 			continue
 		}
-		if t.reviewAt.After(now) {
-			if r.next.IsZero() || t.reviewAt.Before(r.next) {
-				r.next = t.reviewAt
-			}
+		if wait := c.lingers(t, now); wait > 0 {
+			r.again = min(cmp.Or(r.again, wait), wait)
 			continue
 		}
-		t.reviewAt = time.Time{}
+		t.firstLeft = time.Time{}
 		if t.subscribed && t.line != nil {
 			r.handOver = append(r.handOver, t.name)
 		}
@@ -158,6 +162,29 @@ func (c *Conn) review() (r review) {
 		}
 	}
 	return r
+}
+
+// beginChange records a change, and returns the function that records its end.
+func (c *Conn) beginChange() (end func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.subs.changing++
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.subs.changing--
+		c.subs.lastChanged = time.Now()
+	}
+}
+
+// lingers returns how much longer the subscription of t lasts at least.
+func (c *Conn) lingers(t *topic, now time.Time) time.Duration {
+	since := now.Sub(t.firstLeft)
+	quiet := min(since, now.Sub(c.subs.lastChanged))
+	if c.subs.changing > 0 {
+		quiet = 0
+	}
+	return min(linger-quiet, maxLinger-since)
 }
 
 func (c *Conn) forget(t *topic) {

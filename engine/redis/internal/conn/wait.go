@@ -135,8 +135,8 @@ func (c *Conn) leave(w *waiter) {
 		i := slices.Index(t.waiters, w)
 		t.waiters = slices.Delete(t.waiters, i, i+1)
 		t.lastLeft = now
-		if t.reviewAt.IsZero() {
-			t.reviewAt = now.Add(linger)
+		if t.firstLeft.IsZero() {
+			t.firstLeft = now
 		}
 		if t.line != nil && len(t.waiters) > 0 {
 			c.checkAfter(t, c.untilCheck(w, 0)) // its last check has stopped the timer
