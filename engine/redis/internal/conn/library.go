@@ -42,7 +42,7 @@ type library struct {
 // function must reset all variables that an earlier run may have changed.
 func NewLibrary(program string) *Script {
 	program = withPrelude(program)
-	hash := sha256.Sum256(fmt.Append(nil, libraryFormat, variants, program))
+	hash := sha256.Sum256(fmt.Append([]byte(libraryFormat), variants, program))
 	name := fmt.Sprintf("holdfast_%x", hash[:12])
 	lib := &library{}
 	var register strings.Builder
