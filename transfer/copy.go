@@ -15,8 +15,8 @@ import (
 //
 // On nil the copy is durable, verified and open. After an error Copy may be
 // called again; after [ErrSourceChanged] and [ErrMismatch], with Options.Restart.
-// Other errors include queue.ErrNotEmpty, queue.ErrDamaged, [ErrOpenImport] and
-// [ErrUnconfirmed].
+// Other errors include queue.ErrNotEmpty, queue.ErrDamaged (see
+// Options.SkipDamaged), [ErrOpenImport] and [ErrUnconfirmed].
 func Copy(ctx context.Context, from, to queue.Store, o Options) (Report, error) {
 	src, err := endpointOf(from)
 	if err != nil {
@@ -64,8 +64,9 @@ func copyStore(ctx context.Context, from, to endpoint, o Options) (report Report
 		}
 		c.to.marker.Run = run
 	}
-	report.Resumed = c.to.marker.Source != ""
-	report.Totals, err = c.run(ctx)
+	resumed := c.to.marker.Source != ""
+	report, err = c.run(ctx)
+	report.Resumed = resumed
 	return report, err
 }
 
@@ -86,47 +87,49 @@ func (c *copier) compareFinished(ctx context.Context) (Report, error) {
 	return Report{Totals: want.Totals, AlreadyCopied: true}, c.to.recover(ctx)
 }
 
-func (c *copier) run(ctx context.Context) (Totals, error) {
+func (c *copier) run(ctx context.Context) (Report, error) {
 	// Close a new destination before the long scan: it would look complete.
 	fresh := c.to.stored == ""
 	if fresh {
 		if err := c.to.commit(ctx, nil); err != nil {
-			return Totals{}, err
+			return Report{}, err
 		}
 	}
 	want, err := c.scanSource(ctx)
 	if fresh && (errors.Is(err, queue.ErrDamaged) || errors.Is(err, queue.ErrNeedsOperator) || errors.Is(err, ErrOpenImport)) {
-		err = errors.Join(err, c.to.open(ctx)) // a refusal leaves the destination as it was
+		err = errors.Join(err, c.to.open(ctx, nil)) // a refusal leaves the destination as it was
 	}
 	if err != nil {
-		return Totals{}, err
+		return Report{}, err
 	}
 	switch source := fmt.Sprintf("%s %x", c.fromID, want.digest); c.to.marker.Source {
 	case "":
 		if err := c.to.discard(ctx); err != nil {
-			return Totals{}, err
+			return Report{}, err
 		}
 		c.to.marker = marker{Run: c.to.marker.Run, Source: source}
 	case source:
 	default:
-		return Totals{}, fmt.Errorf("%w since the unfinished copy began, or is another store", ErrSourceChanged)
+		return Report{}, fmt.Errorf("%w since the unfinished copy began, or is another store", ErrSourceChanged)
 	}
 	if !c.to.marker.Copied {
 		rest := c.from
 		rest.start = c.to.marker.Cursor
-		_, err := move(ctx, rest, c.to, func(int64) { c.Progress(Copying, c.to.marker.Messages, want.messages()) })
+		_, err := move(ctx, withoutImports{rest}, c.to, c.Options, func(int64) { c.Progress(Copying, c.to.marker.Messages, want.messages()) })
 		if err != nil {
-			return Totals{}, err
+			return Report{}, err
 		}
 	}
-	if err := c.verify(ctx, want); err != nil {
-		return Totals{}, err
+	if !c.to.marker.Verified {
+		if err := c.verify(ctx, want); err != nil {
+			return Report{}, err
+		}
 	}
-	return want.Totals, c.to.open(ctx)
+	return want.report(), c.to.open(ctx, want.skipped)
 }
 
 func (c *copier) scanSource(ctx context.Context) (summary, error) {
-	s, err := move(ctx, c.from, nowhere{}, func(done int64) { c.Progress(Checking, done, 0) })
+	s, err := move(ctx, withoutImports{c.from}, nowhere{}, c.Options, func(done int64) { c.Progress(Checking, done, 0) })
 	if err != nil {
 		return s, err
 	}

@@ -30,7 +30,7 @@ func TestEveryPairOfEngines(t *testing.T) {
 		forEngines(t, func(t *testing.T, destination func() store) {
 			from, to := fill(source()), destination()
 			r := must(copyStore(ctx, side(from), side(to), small))
-			if want := (Report{Totals: Totals{Queues: 4, Pending: 16, Released: 2, Failed: 3, PayloadBytes: 14*59 + 5}}); r != want {
+			if want := (Totals{Queues: 4, Pending: 16, Released: 2, Failed: 3, PayloadBytes: 14*59 + 5}); r.Totals != want || r.Resumed {
 				t.Errorf("got %+v, want %+v", r, want)
 			}
 			wantCopy(t, from, to)

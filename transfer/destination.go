@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
@@ -33,37 +34,44 @@ type marker struct {
 	Cursor   string `json:"cursor,omitzero"`   // of the source's next page
 	Messages int64  `json:"messages,omitzero"` // written so far
 	Copied   bool   `json:"copied,omitzero"`   // only verification remains
+	Verified bool   `json:"verified,omitzero"` // only dropping skipped messages remains
 }
 
 var errUsed = fmt.Errorf("the destination is not a new, empty store: %w", queue.ErrNotEmpty)
 
 // load fills an empty store, or one that holds an interrupted transfer, from a
 // source that is read once. On nil the store is durable, verified and open.
-func load(ctx context.Context, from source, to endpoint, o Options) (Totals, error) {
-	d, err := newDestination(ctx, to, o.withDefaults())
+func load(ctx context.Context, from source, to endpoint, o Options) (Report, error) {
+	d, s, err := fillClosed(ctx, from, to, o.withDefaults())
 	if err != nil {
-		return Totals{}, err
+		return Report{}, err
+	}
+	return s.report(), d.open(ctx, s.skipped)
+}
+
+// fillClosed is like load, but leaves the verified store closed.
+func fillClosed(ctx context.Context, from source, to endpoint, o Options) (d *destination, s summary, err error) {
+	d, err = newDestination(ctx, to, o)
+	if err != nil {
+		return nil, s, err
 	}
 	if d.used {
-		return Totals{}, errUsed
+		return nil, s, errUsed
 	}
 	if err := d.recover(ctx); err != nil {
-		return Totals{}, err
+		return nil, s, err
 	}
 	if err := d.commit(ctx, nil); err != nil {
-		return Totals{}, err
+		return nil, s, err
 	}
 	if err := d.discard(ctx); err != nil {
-		return Totals{}, err
+		return nil, s, err
 	}
-	want, err := move(ctx, from, d, func(done int64) { d.Progress(Copying, done, 0) })
+	s, err = move(ctx, from, d, o, func(done int64) { o.Progress(Copying, done, 0) })
 	if err != nil {
-		return Totals{}, err
+		return nil, s, err
 	}
-	if err := d.verify(ctx, want); err != nil {
-		return Totals{}, err
-	}
-	return want.Totals, d.open(ctx)
+	return d, s, d.verify(ctx, s)
 }
 
 // newDestination examines a store and changes nothing.
@@ -104,8 +112,28 @@ func (d *destination) commit(ctx context.Context, records []core.Record) error {
 	return d.Import(ctx, old, d.stored, records)
 }
 
-// open removes the marker. It is the commit point of a transfer.
-func (d *destination) open(ctx context.Context) error { return d.Import(ctx, d.stored, "", nil) }
+// dropStep is the number of skipped messages that one commit ends.
+const dropStep = 50
+
+// open ends the skipped messages of a verified store and removes its marker.
+func (d *destination) open(ctx context.Context, skipped []skippedMessage) error {
+	if len(skipped) > 0 { // from now on the store differs from the source
+		d.marker.Verified = true
+		if err := d.commit(ctx, nil); err != nil {
+			return err
+		}
+	}
+	for step := range slices.Chunk(skipped, dropStep) {
+		var list []core.Skipped
+		for _, m := range step {
+			list = append(list, m.Skipped)
+		}
+		if err := d.Drop(ctx, d.stored, list); err != nil {
+			return err
+		}
+	}
+	return d.Import(ctx, d.stored, "", nil) // the commit point of a transfer
+}
 
 // nextRecords returns the first page that has records, or the last page.
 func (d *destination) nextRecords(ctx context.Context) (exported core.Exported, err error) {
@@ -156,8 +184,7 @@ func (d *destination) verify(ctx context.Context, want summary) error {
 		}
 	}
 	want.Released = 0
-	want.counted = want.Pending + want.Failed
-	if got != want {
+	if got.Totals != want.Totals || got.digest != want.digest || got.counted != want.Pending+want.Failed {
 		return fmt.Errorf("%w: it has %d messages and digest %.8x, but the source has %d and %.8x",
 			ErrMismatch, got.messages(), got.digest, want.messages(), want.digest)
 	}

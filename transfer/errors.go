@@ -1,13 +1,23 @@
 package transfer
 
-import "errors"
+import (
+	"errors"
+
+	"example.com/holdfast/internal/backupstream"
+)
 
 // Errors about the source. They are wrapped in a [SourceError].
 var (
 	// ErrSourceChanged is returned when the source changed while it was read.
 	ErrSourceChanged = errors.New("the source has changed")
 
-	// ErrOpenImport is returned when the source has an unfinished v1 import.
+	// ErrBackup is returned when the input of Restore is cut off, damaged or no
+	// backup. It also matches queue.ErrDamaged if Options.SkipDamaged would get past
+	// the damage, and queue.ErrVersion for another version of the format.
+	ErrBackup = backupstream.ErrBackup
+
+	// ErrOpenImport is returned when the source has an unfinished v1 import, which
+	// only a restore into a file store can keep.
 	ErrOpenImport = errors.New("an import is unfinished")
 
 	// ErrUnconfirmed is returned when the source's last commit may not be durable.

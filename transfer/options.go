@@ -1,9 +1,24 @@
 package transfer
 
-import "cmp"
+import (
+	"cmp"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
 
 // Options configures a transfer. The zero value is valid.
 type Options struct {
+	// SkipDamaged leaves out each message whose payload or checkpoint is damaged,
+	// and lists it in the report. Without it the first one ends the transfer with
+	// queue.ErrDamaged.
+	//
+	// The new store treats a skipped unfinished message as failed and purged. Its
+	// outcome is never "completed", later messages with its key go ahead, a waiting
+	// parent that requires it fails, and its own children still run. A skipped
+	// retained message keeps its outcome.
+	SkipDamaged bool
+
 	// Restart makes Copy discard an unfinished copy instead of resuming it.
 	Restart bool
 
@@ -36,11 +51,13 @@ const (
 // Report describes a finished transfer.
 type Report struct {
 	Totals
+	Skipped []Skipped `json:"skipped,omitempty"`
+
 	Resumed       bool `json:"resumed"`        // Copy continued an interrupted run
 	AlreadyCopied bool `json:"already_copied"` // an earlier run of Copy had finished
 }
 
-// Totals counts what a transfer carries.
+// Totals counts what a transfer carries, without the skipped messages.
 type Totals struct {
 	Queues       int64 `json:"queues"`
 	Pending      int64 `json:"pending"`  // including Released
@@ -51,3 +68,18 @@ type Totals struct {
 }
 
 func (t Totals) messages() int64 { return t.Pending + t.Failed + t.Retained }
+
+func (t *Totals) add(m core.Ref) {
+	t.PayloadBytes += m.Payload.Size
+	switch {
+	case m.Retained():
+		t.Retained++
+	case m.State == queue.Failed:
+		t.Failed++
+	case m.State == queue.Processing:
+		t.Released++
+		t.Pending++
+	default:
+		t.Pending++
+	}
+}

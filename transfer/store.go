@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/filestore"
@@ -18,23 +19,22 @@ type endpoint struct {
 
 // endpointOf accepts the *Store of any engine, but not a wrapper around one.
 func endpointOf(s queue.Store) (endpoint, error) {
-	engine, ok := s.(interface{ ID() string })
-	if !ok {
+	if !core.HasTransfer(s) {
 		return endpoint{}, fmt.Errorf("%T is not the store of an engine; pass the store that it wraps: %w", s, queue.ErrInvalid)
 	}
 	file, _ := filestore.As(s)
-	return endpoint{core.TransferOf(s), engine.ID(), file}, nil
+	return endpoint{core.TransferOf(s), s.ID(), file}, nil
 }
 
 // storeSource reads the records of a store, which must stay at one revision.
 type storeSource struct {
-	store    core.Transfer
+	store    core.Exporter
 	revision uint64
 	pageSize int
 	start    string // cursor of the first page
 }
 
-func newStoreSource(ctx context.Context, store core.Transfer, o Options) (storeSource, error) {
+func newStoreSource(ctx context.Context, store core.Exporter, o Options) (storeSource, error) {
 	first, err := store.Export(ctx, "", 1)
 	if err != nil {
 		return storeSource{}, &SourceError{err}
@@ -53,7 +53,7 @@ func (s storeSource) read(ctx context.Context, yield func(page) error) error {
 			return err
 		}
 		cursor = exported.Next
-		if err := yield(page{exported.Records, cursor}); err != nil {
+		if err := yield(page{records: exported.Records, next: cursor}); err != nil {
 			return err
 		}
 		if cursor == "" {
@@ -80,19 +80,23 @@ func (s storeSource) check(exported core.Exported) error {
 	case exported.Revision != s.revision:
 		return fmt.Errorf("%w while it was read, from revision %d to %d", ErrSourceChanged, s.revision, exported.Revision)
 	}
-	for _, r := range exported.Records {
-		if q, ok := r.Value.(core.Queue); ok && q.Import.Token != "" {
-			return fmt.Errorf("%s: %w", r.Key, ErrOpenImport)
-		}
-		for m := range core.Refs(r.Key, r.Value) {
-			for p := range m.Payloads {
-				if len(p.Data) == 0 {
-					return fmt.Errorf("message %s/%s (%s): %w", m.Queue, m.ID, m.State, queue.ErrDamaged)
-				}
+	return nil
+}
+
+// withoutImports leaves out the records of finished v1 imports, and refuses an
+// unfinished one.
+type withoutImports struct{ source }
+
+func (w withoutImports) read(ctx context.Context, yield func(page) error) error {
+	return w.source.read(ctx, func(p page) error {
+		for _, r := range p.records {
+			if q, ok := r.Value.(core.Queue); ok && q.Import.Token != "" {
+				return fmt.Errorf("%s: %w", r.Key, ErrOpenImport)
 			}
 		}
-	}
-	return nil
+		p.records = slices.DeleteFunc(p.records, core.Record.IsImport)
+		return yield(p)
+	})
 }
 
 // checkCounts returns an error if a store's records left out a message.

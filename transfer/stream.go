@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/queue"
 )
 
 // A page is a part of the record stream: some hundred records, with about
@@ -15,6 +14,9 @@ import (
 type page struct {
 	records []core.Record
 	next    string // the cursor from which a copy can resume; empty after the last page
+
+	// skipped holds, by key, the generations that have a placeholder for a payload.
+	skipped map[string][]string
 }
 
 // A source produces the record stream.
@@ -23,7 +25,8 @@ type source interface {
 	//
 	// The records are primary records as core.Transfer.Export describes them: a
 	// group follows its messages, and a queue's record follows all its other
-	// records. They may have leases, and the destination derives the counts.
+	// records. They may have leases and damaged payloads. The destination derives
+	// the counts.
 	read(ctx context.Context, yield func(page) error) error
 }
 
@@ -37,15 +40,19 @@ type nowhere struct{}
 
 func (nowhere) write(context.Context, page) error { return nil }
 
-// move passes all records from a source to a sink, and releases their leases on
-// the way. After each page it calls progress with the number of messages so far.
-// It wraps the source's errors in a SourceError.
-func move(ctx context.Context, from source, to sink, progress func(done int64)) (s summary, err error) {
+// move passes all records from a source to a sink. On the way it releases their
+// leases and deals with damaged payloads. After each page it calls progress with
+// the number of messages so far. It wraps the source's errors in a SourceError.
+func move(ctx context.Context, from source, to sink, o Options, progress func(done int64)) (s summary, err error) {
 	var sinkErr error
 	err = from.read(ctx, func(p page) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		if err := p.replaceDamaged(o.SkipDamaged); err != nil {
+			return err
+		}
+		s.addSkipped(p)
 		p.records = append(core.Cancellations(p.records), p.records...)
 		for i, r := range p.records {
 			s.add(r)
@@ -69,38 +76,24 @@ type summary struct {
 	Totals
 	digest  [sha256.Size]byte // XOR of the records' hashes
 	counted int64             // messages according to the queue records
+
+	skipped []skippedMessage
+	omitted Totals // the part of Totals that is skipped
 }
 
 func (s *summary) add(r core.Record) {
-	hashed := core.Portable(r.Value)
-	switch v := hashed.(type) { // the destination derives the counts
-	case core.Queue:
+	portable := core.Portable(r.Value)
+	if q, ok := portable.(core.Queue); ok {
 		s.Queues++
-		s.counted += v.Counts.Ready + v.Counts.Failed
-		v.Counts = core.Counts{}
-		hashed = v
-	case core.Group:
-		v.Pending = 0
-		hashed = v
+		s.counted += q.Counts.Ready + q.Counts.Failed
 	}
 	hash := sha256.New()
-	_ = json.NewEncoder(hash).Encode([]any{r.Key, hashed}) // plain data
+	_ = json.NewEncoder(hash).Encode([]any{r.Key, core.WithoutCounts(portable)}) // plain data
 	for m := range core.Refs(r.Key, r.Value) {
 		for p := range m.Payloads {
 			hash.Write(p.Data)
 		}
-		s.PayloadBytes += m.Payload.Size
-		switch {
-		case m.Retained():
-			s.Retained++
-		case m.State == queue.Failed:
-			s.Failed++
-		case m.State == queue.Processing:
-			s.Released++
-			fallthrough
-		default:
-			s.Pending++
-		}
+		s.Totals.add(m)
 	}
 	subtle.XORBytes(s.digest[:], s.digest[:], hash.Sum(nil))
 }

@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"context"
-	"io"
 
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
@@ -22,12 +21,6 @@ func (s admin) Public() queue.Store { return s.Store }
 func init() {
 	filestore.VerifyDir = func(ctx context.Context, dir string, o any, v filestore.VerifyOptions) (filestore.Report, error) {
 		return verifyDir(ctx, dir, asOptions(o), v)
-	}
-	filestore.Restore = func(ctx context.Context, from, dir string, o any, v filestore.VerifyOptions) (filestore.Restored, error) {
-		return restore(ctx, from, dir, asOptions(o), v)
-	}
-	filestore.RestoreTar = func(ctx context.Context, from io.Reader, dir string, o any, v filestore.VerifyOptions) (filestore.Restored, error) {
-		return restoreTar(ctx, from, dir, asOptions(o), v)
 	}
 }
 

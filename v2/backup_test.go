@@ -7,17 +7,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
@@ -121,176 +125,132 @@ func contents(t testing.TB, s *holdfast.Store) []string {
 	return slices.Compact(lines)
 }
 
-// backupForm is a backup format: directory or tar.
-type backupForm struct {
-	name    string
-	backup  func(ctx context.Context, s *holdfast.Store, to string, o filestore.BackupOptions) (filestore.BackupReport, error)
-	restore func(ctx context.Context, from, dir string, o *holdfast.Options, r filestore.VerifyOptions) (filestore.Restored, error)
+// restoreStream opens a new store that is restored from a backup.
+func restoreStream(t *testing.T, backup *bytes.Buffer, o *holdfast.Options) (*holdfast.Store, transfer.BackupReport) {
+	t.Helper()
+	restored, err := holdfast.Create(t.Context(), filepath.Join(t.TempDir(), "restored"), o)
+	mustDo(t, err)
+	t.Cleanup(func() { restored.Close() })
+	r, err := transfer.Restore(t.Context(), backup, restored, transfer.Options{})
+	mustDo(t, err)
+	if v, err := filestore.Of(restored).Verify(t.Context(), filestore.VerifyOptions{}); err != nil || !v.OK || v.Processing != 0 {
+		t.Errorf("got %+v, %v; want no faults or leases", v, err)
+	}
+	return restored, r
 }
 
-var backupForms = []backupForm{
-	{"directory", func(ctx context.Context, s *holdfast.Store, to string, o filestore.BackupOptions) (filestore.BackupReport, error) {
-		return filestore.Of(s).Backup(ctx, to, o)
-	}, func(ctx context.Context, from, dir string, o *holdfast.Options, r filestore.VerifyOptions) (filestore.Restored, error) {
-		return filestore.Restore(ctx, from, dir, o, r)
-	}},
-	{"tar", func(ctx context.Context, s *holdfast.Store, to string, o filestore.BackupOptions) (filestore.BackupReport, error) {
-		var b bytes.Buffer
-		r, err := filestore.Of(s).BackupTar(ctx, &b, o)
-		if err == nil {
-			err = os.WriteFile(to, b.Bytes(), 0o600)
-		}
-		return r, err
-	}, func(ctx context.Context, from, dir string, o *holdfast.Options, r filestore.VerifyOptions) (filestore.Restored, error) {
-		f, err := os.Open(from)
-		if err != nil {
-			return filestore.Restored{}, err
-		}
-		defer f.Close()
-		return filestore.RestoreTar(ctx, f, dir, o, r)
-	}},
+// restoredCopy backs s up and opens the restored store.
+func restoredCopy(t *testing.T, s *holdfast.Store) (restored *holdfast.Store, b, r transfer.BackupReport) {
+	t.Helper()
+	var stream bytes.Buffer
+	b, err := transfer.Backup(t.Context(), s, &stream, transfer.Options{})
+	mustDo(t, err)
+	inside := storetest.Inside(s).Options
+	restored, r = restoreStream(t, &stream, storetest.Options(seam.Options{Index: inside.Index, Clock: inside.Clock}))
+	return restored, b, r
 }
 
-// A restored store has the same contents and a new ID. It refuses old receipts
-// and delivers their messages again.
+// A restored store has the same contents, imports and settings, and a new ID. It
+// refuses old receipts and delivers their messages again.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
-	for _, form := range backupForms {
-		t.Run(form.name, func(t *testing.T) {
-			s, dir, out := backupFixture(t, nil)
-			ctx := t.Context()
-			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
-			was := contents(t, s)
-			verified, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{})
-			mustDo(t, err)
-			if verified.IndexObjects < 4 || verified.Processing != 3 || verified.Failed != 4 || verified.OpenImports != 1 {
-				t.Fatalf("unexpected fixture: %+v", verified)
-			}
-			before := storetest.TreeOf(t, dir)
-			b, err := form.backup(ctx, s, copied, filestore.BackupOptions{})
-			mustDo(t, err)
-			storetest.Unchanged(t, dir, before)
-			if b.Store != s.ID() || b.Revision != verified.Revision || b.Messages != verified.Messages || b.Failed != verified.Failed || b.Files != verified.Objects+2 {
-				t.Errorf("backup: %+v\nverify: %+v", b, verified)
-			}
-			o := storetest.Options(seam.Options{Clock: storetest.Inside(s).Options.Clock, Index: index.TinyConfig})
-			set := storetest.OwnHolders(&o)
-			r, err := form.restore(ctx, copied, to, o, filestore.VerifyOptions{})
-			mustDo(t, err)
-			want := filestore.Restored{
-				Store: r.Store, Revision: b.Revision + 1, CopyOf: s.ID(), CopyRevision: b.Revision, Messages: b.Messages, Failed: b.Failed,
-				Returned: 3, OpenImports: 1, Objects: r.Objects, PayloadBytes: verified.PayloadBytes,
-			}
-			if r != want || r.Store == s.ID() {
-				t.Errorf("restored %+v, want %+v", r, want)
-			}
-			again, err := holdfast.Open(ctx, to, o)
-			mustDo(t, err)
-			defer set.CloseAll()
-			defer again.Close()
-			if is := contents(t, again); !slices.Equal(is, was) {
-				t.Errorf("restored:\n%s\nwas:\n%s", strings.Join(is, "\n"), strings.Join(was, "\n"))
-			}
-			if again.ID() != r.Store {
-				t.Errorf("store ID is %s, want %s", again.ID(), r.Store)
-			}
-			storetest.MustVerify(t, to)
-			for _, receipt := range out {
-				if err := again.Ack(ctx, receipt); !errors.Is(err, queue.ErrInvalidReceipt) {
-					t.Errorf("ack by a receipt of the copied store: %v", err)
-				}
-				d, err := again.Load(ctx, receipt.Queue, receipt.ID, queue.LoadOptions{})
-				if err != nil || d.Receipt.Attempt != receipt.Attempt+1 || d.Receipt.Generation != receipt.Generation {
-					t.Errorf("claimed again: %+v, %v", d, err)
-				}
-				mustDo(t, again.Ack(ctx, d.Receipt))
-			}
-			mustEnqueue(t, again, "mail", small("after"))
-			storetest.MustVerify(t, to)
-		})
+	s, dir, out := backupFixture(t, &holdfast.Options{OnDeadOwner: holdfast.AutoRecover})
+	ctx := t.Context()
+	was := contents(t, s)
+	verified, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{})
+	mustDo(t, err)
+	if verified.IndexObjects < 4 || verified.Processing != 3 || verified.Failed != 4 || verified.OpenImports != 1 {
+		t.Fatalf("unexpected fixture: %+v", verified)
 	}
+	before := storetest.TreeOf(t, dir)
+	again, b, r := restoredCopy(t, s)
+	storetest.Unchanged(t, dir, before)
+	if b.Store != s.ID() || b.Pending != verified.Messages || b.Failed != verified.Failed || b.Released != 3 || !reflect.DeepEqual(r, b) {
+		t.Errorf("backup: %+v\nrestore: %+v\nverify: %+v", b, r, verified)
+	}
+	if is := contents(t, again); !slices.Equal(is, was) {
+		t.Errorf("restored:\n%s\nwas:\n%s", strings.Join(is, "\n"), strings.Join(was, "\n"))
+	}
+	imports, err := filestore.Of(s).Imports(ctx)
+	mustDo(t, err)
+	if got, err := filestore.Of(again).Imports(ctx); err != nil || !slices.Equal(got, imports) || len(got) != 2 {
+		t.Errorf("imports: got %+v, %v; want %+v", got, err, imports)
+	}
+	if got, err := filestore.Of(again).Settings(ctx); err != nil || got.OnDeadOwner != holdfast.AutoRecover {
+		t.Errorf("settings: %+v, %v", got, err)
+	}
+	for _, receipt := range out {
+		if err := again.Ack(ctx, receipt); !errors.Is(err, queue.ErrInvalidReceipt) {
+			t.Errorf("ack by a receipt of the copied store: %v", err)
+		}
+		d, err := again.Load(ctx, receipt.Queue, receipt.ID, queue.LoadOptions{})
+		if err != nil || d.Receipt.Attempt != receipt.Attempt+1 || d.Receipt.Generation != receipt.Generation {
+			t.Errorf("claimed again: %+v, %v", d, err)
+		}
+		mustDo(t, again.Ack(ctx, d.Receipt))
+	}
+	mustEnqueue(t, again, "mail", small("after"))
+	storetest.MustVerify(t, again.Dir())
 }
 
-// Commits can run during a backup, but do not appear in it.
-func TestBackupDuringCommits(t *testing.T) {
-	t.Parallel()
-	for _, form := range backupForms {
-		t.Run(form.name, func(t *testing.T) {
-			s, dir, out := backupFixture(t, nil)
-			was := contents(t, s)
-			calls := 0
-			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
-			_, err := form.backup(t.Context(), s, copied, filestore.BackupOptions{Progress: func(done, total int64) {
-				calls++
-				mustEnqueue(t, s, "mail", queue.Message{Payload: []byte(`"new"`)})
-				if calls == 1 {
-					mustDo(t, s.Ack(t.Context(), out[0]))
-					_, err := s.Clear(t.Context(), "mail", queue.ClearOptions{})
-					mustDo(t, err)
-				}
-				if objectsAreFree(t, dir) {
-					t.Error("objects/ is not locked during the backup")
-				}
-				if done > total {
-					t.Errorf("progress: %d of %d", done, total)
-				}
-			}})
-			mustDo(t, err)
-			if calls < 20 || !objectsAreFree(t, dir) {
-				t.Errorf("%d files; objects/ is free: %v", calls, objectsAreFree(t, dir))
-			}
-			o := storetest.Options(seam.Options{Clock: storetest.Inside(s).Options.Clock})
-			_, err = form.restore(t.Context(), copied, to, o, filestore.VerifyOptions{})
-			mustDo(t, err)
-			again, err := holdfast.OpenReadOnly(t.Context(), to, o)
-			mustDo(t, err)
-			defer again.Close()
-			if is := contents(t, again); !slices.Equal(is, was) {
-				t.Errorf("restored:\n%s\nwas:\n%s", strings.Join(is, "\n"), strings.Join(was, "\n"))
-			}
-		})
+// Only a file store can hold an open import. The others drop finished ones.
+func TestRestoreImportsIntoAnotherEngine(t *testing.T) {
+	s, _ := storetest.New(t, nil)
+	restore := func() error {
+		var stream bytes.Buffer
+		mustDo(t, second(transfer.Backup(t.Context(), s, &stream, transfer.Options{})))
+		return second(transfer.Restore(t.Context(), &stream, memory.New(nil), transfer.Options{}))
 	}
+	i := storetest.MustImport(t, s, "old", storetest.NamedToken("open"), storetest.ImportedMessage("a", filestore.ImportedPending))
+	storetest.WantError(t, "restore", restore(), transfer.ErrOpenImport, "old")
+	mustDo(t, i.Close(t.Context()))
+	mustDo(t, restore())
 }
 
-// A read-only handle can make a backup. The backup cannot be opened as a store.
+// A read-only handle can make a backup, which locks objects/ only while it runs.
 func TestBackupReadOnly(t *testing.T) {
-	s, dir, _ := backupFixture(t, nil)
+	_, dir, _ := backupFixture(t, nil)
 	o, w := storetest.Watched(t)
 	reader, err := holdfast.OpenReadOnly(t.Context(), dir, o)
 	mustDo(t, err)
 	defer reader.Close()
 	before := storetest.TreeOf(t, dir)
-	copied := filepath.Join(t.TempDir(), "copy")
-	b, err := filestore.Of(reader).Backup(t.Context(), copied, filestore.BackupOptions{})
-	mustDo(t, err)
-	storetest.Unchanged(t, dir, before)
-	if time.Until(b.Taken) > time.Minute || b.Store != s.ID() {
-		t.Errorf("%+v", b)
+	free := true
+	mustDo(t, second(transfer.BackupFile(t.Context(), reader, filepath.Join(t.TempDir(), "copy"), transfer.Options{
+		Progress: func(transfer.Phase, int64, int64) { free = objectsAreFree(t, dir) },
+	})))
+	if free || !objectsAreFree(t, dir) {
+		t.Errorf("objects/ is free during the backup: %v, and after it: %v", free, objectsAreFree(t, dir))
 	}
-	_, err = holdfast.Open(t.Context(), copied, nil)
-	storetest.WantError(t, "open", err, queue.ErrNoStore, "copy")
+	storetest.Unchanged(t, dir, before)
 	mustDo(t, reader.Close())
 	if open := w.Open(); len(open) > 0 {
 		t.Errorf("left open: %q", open)
 	}
 }
 
-// restoredCopy backs s up and opens the restored store.
-func restoredCopy(t *testing.T, s *holdfast.Store) (*holdfast.Store, filestore.BackupReport, filestore.Restored) {
-	t.Helper()
-	var stream bytes.Buffer
-	b, err := filestore.Of(s).BackupTar(t.Context(), &stream, filestore.BackupOptions{})
-	mustDo(t, err)
-	dir, o := filepath.Join(t.TempDir(), "restored"), storetest.Options(seam.Options{Index: storetest.Inside(s).Options.Index})
-	r, err := filestore.RestoreTar(t.Context(), &stream, dir, o, filestore.VerifyOptions{})
-	mustDo(t, err)
-	restored, err := holdfast.Open(t.Context(), dir, o)
-	mustDo(t, err)
-	t.Cleanup(func() { restored.Close() })
-	if v, err := filestore.Of(restored).Verify(t.Context(), filestore.VerifyOptions{}); err != nil || !v.OK || v.Orphans != 0 || v.Processing != 0 {
-		t.Errorf("got %+v, %v; want no faults, orphans or leases", v, err)
+// SkipDamaged never reads around a damaged index, or a state that may not last.
+func TestBackupRefusesDamagedStore(t *testing.T) {
+	s, dir := storetest.New(t, nil)
+	mustEnqueue(t, s, "mail", storetest.Smalls(40)...)
+	namespace := filepath.Join(dir, disk.NamespaceDir)
+	manifest, segment := disktest.Flush(t, namespace)
+	backup := func() error {
+		reader, err := holdfast.OpenReadOnly(t.Context(), dir, nil)
+		if err != nil {
+			return err
+		}
+		defer reader.Close()
+		return second(transfer.Backup(t.Context(), reader, io.Discard, transfer.Options{SkipDamaged: true}))
 	}
-	return restored, b, r
+	for _, file := range []string{manifest, segment} {
+		flip := func(data []byte) []byte { data[3] ^= 1; return data }
+		disktest.Rewrite(t, filepath.Join(namespace, file), flip)
+		storetest.WantError(t, "backup", backup(), queue.ErrCorrupt, file)
+		disktest.Rewrite(t, filepath.Join(namespace, file), flip)
+	}
+	mustDo(t, storetest.LeaveDeadOwner(dir))
+	storetest.WantError(t, "backup", backup(), holdfast.ErrStaleLock, "")
 }
 
 func TestRestoreKeepsBackPressure(t *testing.T) {
@@ -310,13 +270,7 @@ func TestRestoreKeepsBackPressure(t *testing.T) {
 		s.Pause(ctx, "groups", queue.PauseOptions{Group: "timed", For: time.Hour}),
 		s.Pause(ctx, "groups", queue.PauseOptions{Group: "indefinite"}))
 
-	var stream bytes.Buffer
-	dir := filepath.Join(t.TempDir(), "restored")
-	mustDo(t, second(filestore.Of(s).BackupTar(ctx, &stream, filestore.BackupOptions{})))
-	mustDo(t, second(filestore.RestoreTar(ctx, &stream, dir, o, filestore.VerifyOptions{})))
-	restored, err := holdfast.Open(ctx, dir, o)
-	mustDo(t, err)
-	defer restored.Close()
+	restored, _, _ := restoredCopy(t, s)
 	wantClaims := func(name string, want ...string) {
 		t.Helper()
 		claimed, err := restored.Claim(ctx, name, queue.ClaimOptions{Max: 9})
@@ -344,7 +298,7 @@ func TestRestoreKeepsBackPressure(t *testing.T) {
 	wantClaims("groups", "timed")
 }
 
-// Releasing the leases overflows the write buffer, so the restore must flush.
+// Released messages keep their order, and their next fences exceed the old ones.
 func TestRestoreManyLeases(t *testing.T) {
 	t.Parallel()
 	s, _ := storetest.New(t, storetest.Options(seam.Options{Index: index.TinyConfig}))
@@ -359,8 +313,8 @@ func TestRestoreManyLeases(t *testing.T) {
 		t.Errorf("state.json has %d bytes", size)
 	}
 	after := mustClaim(t, restored, "mail", queue.ClaimOptions{Max: 200, WithoutHolder: true})
-	if r.Returned != 150 || len(after) != 150 {
-		t.Fatalf("released %d and claimed %d, want 150", r.Returned, len(after))
+	if r.Released != 150 || len(after) != 150 {
+		t.Fatalf("released %d and claimed %d, want 150", r.Released, len(after))
 	}
 	for i, d := range after {
 		if d.Receipt.ID != before[i].Receipt.ID || d.Attempt() != 2 || d.Failures != 0 || d.Fence <= before[i].Fence+1<<32 {
@@ -385,7 +339,7 @@ func TestRestoreFinishesRemoval(t *testing.T) {
 			mustDo(t, second(s.Fail(t.Context(), claimed[0].Receipt, queue.FailOptions{})))
 			disktest.EditRecord(t, filepath.Join(dir, disk.NamespaceDir), "queue mail", func(q *core.Queue) { q.Removal = removal })
 			restored, b, r := restoredCopy(t, s)
-			if b.Messages != want.messages || b.Failed != want.failed || r.Messages != want.messages || r.Failed != want.failed {
+			if b.Pending != want.messages || b.Failed != want.failed || r.Pending != want.messages || r.Failed != want.failed {
 				t.Errorf("backup %+v, restored %+v; want %+v", b, r, want)
 			}
 			mustDo(t, core.FinishRemoval(t.Context(), storetest.Inside(s).Backend, "mail"))
@@ -396,7 +350,7 @@ func TestRestoreFinishesRemoval(t *testing.T) {
 	}
 }
 
-// A restore ends a child that was cancelled while running. Its parent fails,
+// The first reap after a restore ends a child that was cancelled while running. Its parent fails,
 // under a name that an unfinished removal in another queue has to free first.
 func TestRestoreEndsCancelledChild(t *testing.T) {
 	s, dir := storetest.New(t, nil)
@@ -407,31 +361,24 @@ func TestRestoreEndsCancelledChild(t *testing.T) {
 		second(s.Cancel(ctx, queue.Ref{Queue: "mail", ID: "a"})))
 	disktest.EditRecord(t, filepath.Join(dir, disk.NamespaceDir), "queue other", func(q *core.Queue) { q.Removal = "queue" })
 	restored, _, r := restoredCopy(t, s)
+	mustDo(t, second(restored.Reap(ctx, queue.ReapOptions{})))
 	got, err := restored.Outcome(ctx, queue.Ref{Queue: "parents", ID: "parent"})
-	if err != nil || got.FailedName != "parent" || r.Returned != 0 || r.Messages != 1 || r.Failed != 2 {
+	if err != nil || got.FailedName != "parent" {
 		t.Errorf("restored %+v with the parent %+v, %v", r, got, err)
 	}
 }
 
-func TestPublicBackupRestoreAndVerify(t *testing.T) {
-	ctx, dir := t.Context(), t.TempDir()
-	backup, restored := filepath.Join(dir, "backup"), filepath.Join(dir, "restored")
-	open := func(name string) *holdfast.Store {
-		s, err := holdfast.OpenOrCreate(ctx, name, nil)
-		mustDo(t, err)
-		t.Cleanup(func() { s.Close() })
-		return s
-	}
-	original := open(filepath.Join(dir, "original"))
-	mustEnqueue(t, original, "mail", small("a"))
-	mustDo(t, original.Backup(ctx, backup))
-	mustDo(t, holdfast.Restore(ctx, backup, restored, nil))
-	s := open(restored)
+func TestPublicVerify(t *testing.T) {
+	ctx, dir := t.Context(), filepath.Join(t.TempDir(), "store")
+	s, err := holdfast.Create(ctx, dir, nil)
+	mustDo(t, err)
+	defer s.Close()
+	mustEnqueue(t, s, "mail", small("a"))
 	mustDo(t, s.Verify(ctx))
 
-	payloads, _ := filepath.Glob(filepath.Join(restored, "*", "objects", "*", "payload.json"))
+	payloads, _ := filepath.Glob(filepath.Join(dir, "*", "objects", "*", "payload.json"))
 	if len(payloads) != 1 {
-		t.Fatalf("the restored store has the payloads %q, want one", payloads)
+		t.Fatalf("the store has the payloads %q, want one", payloads)
 	}
 	mustDo(t, os.Remove(payloads[0]))
 	if err := s.Verify(ctx); !errors.Is(err, queue.ErrCorrupt) || !strings.Contains(err.Error(), "payload.json") {

@@ -34,9 +34,6 @@ func Create(ctx context.Context, dir string, o *Options) (*Store, error) {
 			}
 			return fmt.Errorf("%s: %w", dir, queue.ErrExists)
 		}
-		if slices.Contains(names, disk.RestoringDir) {
-			return disk.NoStore(root, dir)
-		}
 		if len(names) > 0 {
 			return fmt.Errorf("%s contains %q: %w", dir, names[0], queue.ErrNotEmpty)
 		}
@@ -92,7 +89,7 @@ func create(ctx context.Context, dir string, o *Options, fresh bool, prepare fun
 	if err := prepare(s, root); err != nil {
 		return nil, err
 	}
-	if err := s.build(root); err != nil {
+	if err := s.build(ctx, root); err != nil {
 		return nil, disk.SyncError(err)
 	}
 	if err := s.attach(); err != nil {
@@ -116,7 +113,7 @@ func lockRoot(ctx context.Context, s *Store) (fsguard.Dir, error) {
 
 // build fills the namespace. Everything else is durable before state.json
 // appears, because other processes may accept messages from then on.
-func (s *Store) build(root fsguard.Dir) error {
+func (s *Store) build(ctx context.Context, root fsguard.Dir) error {
 	space, err := disk.OpenDir(root, disk.NamespaceDir)
 	if err != nil {
 		return err
@@ -144,6 +141,9 @@ func (s *Store) build(root fsguard.Dir) error {
 	st := &disk.State{Revision: 1, Tree: index.New(nil), Settings: filestore.Settings{OnDeadOwner: s.opts.OnDeadOwner}}
 	created := core.CreatedRecord(s.now())
 	st.Tree.Set(created.Key, created.Value, false)
+	if key, marker := core.FirstMarker(ctx); marker != "" {
+		st.Tree.Set(key, marker, false)
+	}
 	for _, t := range []*disk.Token{&st.Store, &st.Commit} {
 		*t, err = disk.NewToken(s.rand)
 		if err != nil {

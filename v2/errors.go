@@ -14,10 +14,6 @@ var (
 	// has no messages, and ResumeCreate finishes it.
 	ErrInterruptedInit = disk.ErrInterruptedInit
 
-	// ErrInterruptedRestore is returned when Restore was interrupted. Empty the
-	// directory and restore again.
-	ErrInterruptedRestore = disk.ErrInterruptedRestore
-
 	// ErrLockMissing is returned when the store is complete except for its lock
 	// file. See RecreateLock.
 	ErrLockMissing = disk.ErrLockMissing
@@ -30,10 +26,6 @@ var (
 	// races with commits and Collect. The store is healthy; call again.
 	ErrBusy = disk.ErrBusy
 )
-
-// ErrBackup is returned by Restore for an incomplete or damaged backup.
-// The error names the file. Nothing was restored.
-var ErrBackup = disk.ErrBackup
 
 // Errors from calls on an open store.
 var (

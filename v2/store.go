@@ -121,7 +121,7 @@ func (o *Options) fill() error {
 
 // Open opens an existing store. An empty dir is the current directory. It
 // creates and repairs nothing. Errors include queue.ErrNoStore, ErrInterruptedInit,
-// ErrInterruptedRestore, ErrLockMissing, queue.ErrUnsafe, ErrFilesystem,
+// ErrLockMissing, queue.ErrUnsafe, ErrFilesystem,
 // queue.ErrVersion and queue.ErrCorrupt.
 //
 // A store that needs recovery opens too. Changes then return ErrStaleLock until
@@ -163,7 +163,7 @@ func open(ctx context.Context, dir string, o *Options, readOnly bool) (*Store, e
 	}
 	err = s.attach()
 	if incomplete(err) {
-		// A Create or Restore may be running. Wait for it and try again.
+		// A Create may be running. Wait for it and try again.
 		s.session.Close()
 		if err = disk.AwaitComplete(ctx, s.fs, s.dir, s.opts.AllowUnsafeRoot, readOnly); err == nil {
 			err = s.attach()
@@ -190,9 +190,6 @@ func incomplete(err error) bool {
 	var corrupt *queue.CorruptError
 	if errors.As(err, &corrupt) {
 		return corrupt.Reason == "missing"
-	}
-	if errors.Is(err, ErrInterruptedRestore) {
-		return true
 	}
 	return errors.Is(err, fs.ErrNotExist) && !errors.Is(err, queue.ErrNoStore)
 }

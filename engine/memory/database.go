@@ -58,6 +58,19 @@ func (db *database) Run(ctx context.Context, op *core.Op) error {
 	return err
 }
 
+// Snapshot implements core.Snapshotter with a copy-on-write clone of the B-tree.
+func (db *database) Snapshot(ctx context.Context, f func(core.Snapshot) error) error {
+	var clone *core.Tx
+	err := db.Run(ctx, &core.Op{Apply: func(tx *core.Tx) error {
+		clone = &core.Tx{Tables: &tables{*db.tables.tree.Copy()}, StoreID: tx.StoreID, Commit: tx.Commit, Base: tx.Base, Now: tx.Now}
+		return nil
+	}})
+	if err != nil {
+		return err
+	}
+	return f(func(use func(*core.Tx) error) error { return use(clone) })
+}
+
 // maxTimer limits how long a waiter relies on a timer, which does not follow the
 // clock when that is set.
 const maxTimer = 30 * time.Second

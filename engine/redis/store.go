@@ -122,7 +122,8 @@ func (r *runner) open(ctx context.Context) (string, error) {
 
 func (r *runner) create(ctx context.Context) (string, error) {
 	id := strings.ToLower(rand.Text())
-	err := r.Run(ctx, &core.Op{Kind: core.Grow, Call: core.Call{Name: "create", Args: []any{id}}})
+	_, marker := core.FirstMarker(ctx)
+	err := r.Run(ctx, &core.Op{Kind: core.Grow, Call: core.Call{Name: "create", Args: []any{id, marker}}})
 	if errors.Is(err, queue.ErrVersion) {
 		err = fmt.Errorf("%w: %w", queue.ErrNotEmpty, err)
 	}

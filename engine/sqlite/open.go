@@ -114,7 +114,7 @@ func (db *database) start(ctx context.Context, mode openMode) error {
 		return err
 	}
 	if version != db.schema.Version() {
-		err := l.transact("BEGIN IMMEDIATE", func() error { return db.migrate(l.conn, mode) })
+		err := l.transact("BEGIN IMMEDIATE", func() error { return db.migrate(ctx, l.conn, mode) })
 		if errors.Is(err, queue.ErrReadOnly) && version != 0 {
 			return fmt.Errorf("%w: %w", db.schema.Require(version), err)
 		}
@@ -208,13 +208,14 @@ func enableWAL(c *conn) error {
 
 // migrate creates or upgrades the store and commits, unless another process was
 // faster.
-func (db *database) migrate(c *conn, mode openMode) error {
+func (db *database) migrate(ctx context.Context, c *conn, mode openMode) error {
 	version, err := db.inspect(c, mode)
 	if err != nil || version == db.schema.Version() {
 		return err
 	}
 	if version == 0 {
-		err = db.schema.Create(c, newToken(), db.now())
+		_, marker := core.FirstMarker(ctx)
+		err = db.schema.Create(c, newToken(), marker, db.now())
 	} else {
 		err = db.schema.Upgrade(c, version)
 	}

@@ -171,7 +171,7 @@ func (m *Message) failures() uint64 { return m.Attempts - m.Uncounted - m.Expiri
 // Data. An engine that stores payloads elsewhere replaces Data with a location
 // before it commits.
 type Payload struct {
-	Object string `json:"object"`
+	Object string `json:"object,omitzero"`
 	Offset int64  `json:"offset,omitzero"`
 	Size   int64  `json:"size"`
 	Sum    uint32 `json:"sum"`

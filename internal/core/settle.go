@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"math"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -172,30 +171,4 @@ func (tx *Tx) replacePayload(r queue.Receipt, payload []byte) error {
 	m.Payload = newPayload(payload)
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})
 	return nil
-}
-
-// Restart prepares a restored copy: it releases every lease, raises the fence
-// by gap, and returns the number of released messages.
-func (tx *Tx) Restart(gap uint64) (count int64) {
-	// Finish all removals first. A released message must not fall under one, and
-	// releasing a cancelled child changes the queue of its parent.
-	queues := tx.selectQueues(nil)
-	for _, q := range queues {
-		for q.Removal != "" {
-			q.continueRemoval()
-		}
-	}
-	for _, q := range queues {
-		for _, e := range tx.oldest(q.inStates(queue.Processing), 0, math.MaxInt) {
-			s, _ := q.resolve(e)
-			if !q.finishIfCancelled(e.id, s) {
-				q.release(e.id, s, queue.ReleaseOptions{})
-				count++
-			}
-		}
-	}
-	if fence := tx.Fence(); fence <= MaxNumber-gap {
-		set(tx, fenceKey, fence, fence+gap)
-	}
-	return count
 }

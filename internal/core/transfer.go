@@ -1,9 +1,11 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 
 	"example.com/holdfast/internal/rules"
@@ -46,8 +48,8 @@ func inlineBytes(record any) int {
 // ErrMarker is returned by Import if its precondition does not hold.
 var ErrMarker = errors.New("another process has changed the destination")
 
-// Transfer moves primary records between stores of any engine.
-type Transfer interface {
+// Exporter reads the primary records of a store.
+type Exporter interface {
 	// Export examines about limit records from the cursor after, which is empty
 	// at first and stays valid while the records are unchanged. The engine
 	// chooses the order, but a group follows its messages, and a queue's record
@@ -57,14 +59,38 @@ type Transfer interface {
 	// is queue.ErrNeedsOperator. A payload has only Size and Data, and no Data if
 	// it is damaged.
 	Export(ctx context.Context, after string, limit int) (Exported, error)
+}
+
+// Transfer moves primary records between stores of any engine.
+type Transfer interface {
+	Exporter
+
+	// Snapshot calls f with an Exporter that stays at one revision, and for which
+	// every removal is finished. If the engine is no Snapshotter, f gets the
+	// Transfer itself and must compare the revisions.
+	Snapshot(ctx context.Context, f func(Exporter) error) error
 
 	// Import stores the records and replaces the marker old, in one commit. An
 	// empty old requires an empty store. While a store has a marker, all calls
-	// except these two return ErrCopying.
+	// except those of Transfer return ErrCopying.
 	//
 	// Import derives states, counts and indexes. Messages must have no lease. A
 	// nil Value deletes a record.
 	Import(ctx context.Context, old, marker string, records []Record) error
+
+	// Drop ends imported messages that have a placeholder for a payload, in one
+	// commit. It requires the marker, and may be repeated.
+	Drop(ctx context.Context, marker string, list []Skipped) error
+
+	// Check is Tx.Check for a store that has a marker. The engine must be a
+	// Snapshotter.
+	Check(ctx context.Context) error
+}
+
+// HasTransfer reports whether s is the store of an engine, and not a wrapper.
+func HasTransfer(s queue.Store) bool {
+	_, ok := s.(interface{ transfer() Transfer })
+	return ok
 }
 
 // TransferOf returns the Transfer of a store, which must embed a Client. Being
@@ -113,9 +139,35 @@ func (tx *Tx) refuseIfCopying() {
 	tx.notCopying = true
 }
 
-// exportedTables lists the tables that a copy carries, in export order. Imports
-// are left out because each is tied to the ID of its store.
-var exportedTables = []string{failedTable, slotTable, noteTable, periodicTable, groupTable, queueTable}
+// exportedTables lists the tables that a transfer carries, in export order.
+var exportedTables = []string{failedTable, slotTable, noteTable, periodicTable, groupTable, importTable, queueTable}
+
+// CheckExportedKey returns an error unless an export may have a record with key.
+func CheckExportedKey(key string) error {
+	table, _, _ := strings.Cut(key, " ")
+	first, rest := splitKey(key)
+	switch {
+	case key == fenceKey:
+		return nil
+	case !slices.Contains(exportedTables, table):
+		return errors.New("unknown table")
+	case table == failedTable:
+		return cmp.Or(rules.CheckNamespace(first), rules.CheckFailedName(rest))
+	case table == slotTable:
+		return cmp.Or(rules.CheckQueue(first), rules.CheckID(rest))
+	case table == queueTable, table == importTable:
+		return rules.CheckQueue(strings.TrimPrefix(key, table+" "))
+	case rest == "" || table == noteTable && rest == removalName:
+		return errors.New("invalid name")
+	}
+	return rules.CheckQueue(first)
+}
+
+// IsImport reports whether r belongs to a v1 import, which only the file engine has.
+func (r Record) IsImport() bool { return strings.HasPrefix(r.Key, importTable+" ") }
+
+// FenceRecord returns the record of a store's fence.
+func FenceRecord(fence uint64) Record { return Record{fenceKey, fence} }
 
 func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 	out := Exported{Revision: tx.Revision(), Unconfirmed: tx.Unconfirmed}
@@ -129,7 +181,6 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 		size += p.Size
 		return &Payload{Size: p.Size, Data: data}
 	}
-	withData := func(m *Message) { m.mapPayloads(load) }
 	for _, table := range exportedTables {
 		from := table + " "
 		if strings.HasPrefix(cursor, from) {
@@ -141,7 +192,7 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 		for key, record := range tx.scan(from, end(table+" ")) {
 			record = tx.visibleRecord(key, record)
 			if record != nil {
-				out.Records = append(out.Records, Record{key, EditMessages(record, withData)})
+				out.Records = append(out.Records, Record{key, MapPayloads(record, load)})
 				size += int64(inlineBytes(record))
 			}
 			out.Records = append(out.Records, tx.releasedHistories(key, record)...)
@@ -215,7 +266,7 @@ func (tx *Tx) importRecords(old, marker string, records []Record) error {
 	// The engine changes a Payload when it commits, and may apply this again.
 	fresh := func(p *Payload) *Payload { return newPayload(p.Data) }
 	for _, r := range records {
-		tx.importRecord(r.Key, EditMessages(r.Value, func(m *Message) { m.mapPayloads(fresh) }))
+		tx.importRecord(r.Key, MapPayloads(r.Value, fresh))
 	}
 	return nil
 }
@@ -283,6 +334,24 @@ func EditMessages(record any, edit func(*Message)) any {
 	return record
 }
 
+// MapPayloads returns record with each payload and checkpoint replaced.
+func MapPayloads(record any, replace func(*Payload) *Payload) any {
+	return EditMessages(record, func(m *Message) { m.mapPayloads(replace) })
+}
+
+// WithoutCounts returns a portable record without the counts that Import derives.
+func WithoutCounts(record any) any {
+	switch r := record.(type) {
+	case Queue:
+		r.Counts = Counts{}
+		return r
+	case Group:
+		r.Pending = 0
+		return r
+	}
+	return record
+}
+
 // Portable returns an exported record as another store must receive it. Leases
 // are released. All live messages count as ready, because their states depend
 // on the clock.
@@ -331,3 +400,17 @@ func Cancellations(records []Record) (notes []Record) {
 
 // ErrCopying is returned by the destination of a transfer until that is verified.
 var ErrCopying = rules.Subclass("the store holds an unfinished copy, restore or salvage; wait for that command, or run it again", queue.ErrNeedsOperator)
+
+type closedKey struct{}
+
+// CreateClosed returns a context in which an engine creates stores with a marker.
+func CreateClosed(ctx context.Context) context.Context {
+	return context.WithValue(ctx, closedKey{}, "{}")
+}
+
+// FirstMarker returns the marker record for a store that is created in ctx. Its
+// value is "" unless ctx comes from CreateClosed.
+func FirstMarker(ctx context.Context) (key, marker string) {
+	marker, _ = ctx.Value(closedKey{}).(string)
+	return copyKey, marker
+}

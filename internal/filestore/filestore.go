@@ -5,7 +5,6 @@ package filestore
 
 import (
 	"context"
-	"io"
 	"os"
 
 	"example.com/holdfast/queue"
@@ -68,13 +67,6 @@ type Store interface {
 	// Report.Faults. An error means that the check did not finish.
 	Verify(ctx context.Context, o VerifyOptions) (Report, error)
 
-	// Backup is the public Backup with options and a report.
-	Backup(ctx context.Context, dir string, o BackupOptions) (BackupReport, error)
-
-	// BackupTar is like Backup, but writes a tar stream. The caller is responsible
-	// for making it durable.
-	BackupTar(ctx context.Context, w io.Writer, o BackupOptions) (BackupReport, error)
-
 	// OpenImport starts or resumes the import t, and creates the queue if needed.
 	// On nil the import is durably recorded. If it was already closed, nothing
 	// changes and the result reports Closed.
@@ -114,17 +106,7 @@ func As(s queue.Store) (Store, bool) {
 	return nil, false
 }
 
-// Package v2 sets these functions. options is its *Options, which this package
-// cannot name, or nil.
-var (
-	// VerifyDir opens the store in dir read-only and verifies it. If the store
-	// is too corrupt to open, the report has that as its only fault.
-	VerifyDir func(ctx context.Context, dir string, options any, v VerifyOptions) (Report, error)
-
-	// Restore is the public Restore with a report. v configures the verification
-	// at its end.
-	Restore func(ctx context.Context, from, dir string, options any, v VerifyOptions) (Restored, error)
-
-	// RestoreTar is like Restore, but reads a stream that BackupTar wrote.
-	RestoreTar func(ctx context.Context, from io.Reader, dir string, options any, v VerifyOptions) (Restored, error)
-)
+// VerifyDir opens the store in dir read-only and verifies it. If the store is too
+// corrupt to open, the report has that as its only fault. Package v2 sets it.
+// options is its *Options, which this package cannot name, or nil.
+var VerifyDir func(ctx context.Context, dir string, options any, v VerifyOptions) (Report, error)

@@ -95,13 +95,14 @@ function tx.begin()
 end
 
 -- create takes the place of begin for a new store.
-function calls.create(id)
+function calls.create(id, copyMarker)
   if keysPresent() then
     tx.begin()
     refuse('exists')
   end
   tx.header = {
     ID = id, Created = max(1, tx.now), Revision = -1, Fence = 0, Deletions = 0, Records = 2, Entries = 0, Payloads = 0,
+    Marker = copyMarker ~= '' and copyMarker or nil,
   }
   index(''):set(marker(id), true)
   addPayload(marker(id), '')

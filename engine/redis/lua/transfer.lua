@@ -129,3 +129,34 @@ function calls.importRecords(old, new, records)
   assign(h, 'Marker', new ~= '' and new or nil)
   for _, r in ipairs(records) do tx.importRecord(r.Key, r.Value and r.Value[2]) end
 end
+
+-- dropSkipped fails a message as a claim would for its damage, purges it, and
+-- keeps only its outcome. It does nothing if the message is gone.
+function Queue:dropSkipped(skipped)
+  local id, generation, namespace, name = skipped.ID, skipped.Generation, skipped.Namespace, skipped.FailedName
+  local s = self:slot(id)
+  local live = selected(s, generation)[1]
+  local failure = self:outcomeNote(id, generation)
+  if live then
+    local m = copyMessage(live)
+    m.LastError = 'damaged payload: skipped by a backup, restore or copy'
+    self:count('Damaged')
+    namespace, name = self.Namespace, self:giveUp(id, s, m)
+  elseif failure.FailedName then -- a skipped child may have failed it
+    namespace, name = failure.Namespace or '', failure.FailedName
+  end
+  local f = get(failedRecord, failedKey(namespace, name))
+  if f and f.Message.Generation == generation then self:purge(namespace, name, f) end
+  local n, note = self:outcomeNote(id, generation)
+  if n.Message then
+    self:dropNote(note)
+    n = with(n, {})
+    n.Message = nil
+    self:putNote(note, n)
+  end
+end
+
+function calls.dropSkipped(marker, list)
+  if tx.header.Marker ~= marker then refuse('marker') end
+  for _, skipped in ipairs(list) do tx.queue(skipped.Queue):dropSkipped(skipped) end
+end

@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// LockWithin locks a store's root directory, which creation and restore hold
+// LockWithin locks a store's root directory, which creation holds
 // while they run. If ctx ends first, the caller must close root.
 func LockWithin(ctx context.Context, root fsguard.Dir, mode fsguard.LockMode) error {
 	if free, err := root.TryLock(mode); free || err != nil {
@@ -30,7 +30,7 @@ func LockWithin(ctx context.Context, root fsguard.Dir, mode fsguard.LockMode) er
 	case err := <-locked:
 		return LockError(err)
 	case <-ctx.Done():
-		return fmt.Errorf("waiting for a running Create or Restore: %w", ctx.Err())
+		return fmt.Errorf("waiting for a running Create: %w", ctx.Err())
 	}
 }
 
@@ -89,7 +89,7 @@ func CreateSynced(in fsguard.Dir, name string, fill func(fsguard.File) error) er
 	return errors.Join(err, f.Close())
 }
 
-// AwaitComplete waits for a running creation or restore, then calls
+// AwaitComplete waits for a running creation, then calls
 // CheckComplete.
 func AwaitComplete(ctx context.Context, fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) error {
 	root, err := OpenRoot(fsys, dir, allowUnsafe, readOnly)
@@ -110,7 +110,7 @@ func AwaitComplete(ctx context.Context, fsys fsguard.FS, dir string, allowUnsafe
 func CheckComplete(root fsguard.Dir, dir string) error {
 	space, err := OpenDir(root, NamespaceDir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return NoStore(root, dir)
+		return fmt.Errorf("%s: %w", dir, queue.ErrNoStore)
 	}
 	if err != nil {
 		return err

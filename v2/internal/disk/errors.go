@@ -16,14 +16,12 @@ import (
 
 // Package holdfast exports and documents these errors.
 var (
-	ErrInterruptedInit    = needsOperator("the creation of this store was interrupted")
-	ErrInterruptedRestore = needsOperator("a restore into this directory was interrupted")
-	ErrLockMissing        = needsOperator("the store's lock file is missing; no message is lost")
-	ErrFilesystem         = needsOperator("the filesystem is not supported")
-	ErrBusy               = errors.New("the store changes too fast to be read without its lock")
-	ErrBackup             = filestore.ErrBackup
-	ErrStaleLock          = needsOperator("the store needs recovery after an interrupted commit")
-	ErrDeferred           = errors.New("garbage collection was postponed; try again later")
+	ErrInterruptedInit = needsOperator("the creation of this store was interrupted")
+	ErrLockMissing     = needsOperator("the store's lock file is missing; no message is lost")
+	ErrFilesystem      = needsOperator("the filesystem is not supported")
+	ErrBusy            = errors.New("the store changes too fast to be read without its lock")
+	ErrStaleLock       = needsOperator("the store needs recovery after an interrupted commit")
+	ErrDeferred        = errors.New("garbage collection was postponed; try again later")
 )
 
 type CorruptError = queue.CorruptError

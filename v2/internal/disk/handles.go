@@ -44,7 +44,7 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 	p.Namespace, err = OpenDir(p.Root, NamespaceDir)
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, NoStore(p.Root, dir)
+			return nil, fmt.Errorf("%s: %w", dir, queue.ErrNoStore)
 		}
 		return nil, err
 	}
@@ -79,17 +79,6 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 	}
 	done = true
 	return p, nil
-}
-
-// NoStore returns the error for a root that has no namespace.
-func NoStore(root fsguard.Dir, dir string) error {
-	switch _, err := root.Lstat(RestoringDir); {
-	case err == nil:
-		return fmt.Errorf("%s: %w", dir, ErrInterruptedRestore)
-	case !errors.Is(err, fs.ErrNotExist):
-		return err
-	}
-	return fmt.Errorf("%s: %w", dir, queue.ErrNoStore)
 }
 
 // OpenRoot opens dir and checks its filesystem type, owner and permissions.

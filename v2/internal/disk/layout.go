@@ -21,8 +21,6 @@ const (
 	PayloadFile  = "payload.json"         // the payloads of an object
 	IndexFile    = "index.json"           // a segment or manifest of the index
 
-	RestoringDir = NamespaceDir + ".restoring" // the namespace until a restore is complete
-	ManifestFile = "manifest.json"             // the last file of a backup
 )
 
 // ReserveNames lists the reserve files in the order in which they are released.

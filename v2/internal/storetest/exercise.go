@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/seam"
@@ -83,14 +84,9 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 		{"set", func() error { return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover}) }},
 		{"settings", func() error { _, err := filestore.Of(s).Settings(ctx); return err }},
 		{"verify", func() error { _, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{}); return err }},
-		{"backup", func() error { return Second(filestore.Of(s).Backup(ctx, dir+"-copy", filestore.BackupOptions{})) }},
-		{"restore", func() error {
-			return Second(filestore.Restore(ctx, dir+"-copy", dir+"-restored", nil, filestore.VerifyOptions{}))
-		}},
-		{"restore again", func() error {
-			_, err := filestore.Restore(ctx, dir+"-copy", dir+"-restored", nil, filestore.VerifyOptions{})
-			return mustBe(err, queue.ErrExists)
-		}},
+		{"backup", func() error { return Second(transfer.BackupFile(ctx, s, dir+"-copy", transfer.Options{})) }},
+		{"restore", func() error { return restoreFile(ctx, dir+"-copy", dir+"-restored") }},
+		{"restore again", func() error { return mustBe(restoreFile(ctx, dir+"-copy", dir+"-restored"), queue.ErrNotEmpty) }},
 		{"die inside a commit", func() error { return LeaveDeadOwner(dir) }},
 		{"recover with prior consent", func() error { _, err := s.Enqueue(ctx, "mail", Small("b")); return err }},
 		{"stop at the next", func() error {
@@ -271,4 +267,13 @@ func mustBe(err, want error) error {
 		return nil
 	}
 	return fmt.Errorf("got %v, want %v", err, want)
+}
+
+func restoreFile(ctx context.Context, from, dir string) error {
+	backup, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer backup.Close()
+	return Restore(ctx, backup, dir, nil)
 }

@@ -54,8 +54,8 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		admin.SetCommand, queues.PauseCommand, queues.ResumeCommand, queues.ClearCommand,
 		outcome.ForgetCommand, queues.DeleteQueueCommand, queues.CursorCommand)
 	group("Manage stores",
-		admin.InitCommand, admin.VerifyCommand, copycmd.SalvageCommand, copycmd.Command, admin.BackupCommand,
-		admin.RestoreCommand, admin.CollectCommand, admin.RecoverCommand, doctorcmd.Command,
+		admin.InitCommand, admin.VerifyCommand, copycmd.SalvageCommand, copycmd.Command, copycmd.BackupCommand,
+		copycmd.RestoreCommand, admin.CollectCommand, admin.RecoverCommand, doctorcmd.Command,
 		importv1.Command)
 	group("Other commands",
 		demo.Command, completionCommand, versionCommand, treeCommand, demo.WorkerCommand,

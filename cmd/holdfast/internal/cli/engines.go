@@ -14,7 +14,7 @@ import (
 var (
 	// These commands and flags need the file engine. A command in the list may
 	// assert that its store is a session.FileStore.
-	fileCommands = []string{"backup", "collect", "demo", "demo-worker", "doctor", "doctor-worker", "import-v1", "recover", "restore"}
+	fileCommands = []string{"collect", "demo", "demo-worker", "doctor", "doctor-worker", "import-v1", "recover"}
 	fileFlags    = []string{"orphans", "resume"}
 
 	// Other engines ignore these flags, so a script can change engine by URL alone.

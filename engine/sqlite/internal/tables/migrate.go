@@ -58,12 +58,13 @@ func (s Schema) Require(version int64) error {
 }
 
 // Create creates the tables of an empty store.
-func (s Schema) Create(c Conn, id string, now core.Instant) error {
+func (s Schema) Create(c Conn, id, marker string, now core.Instant) error {
 	if err := c.Script(s[0]); err != nil {
 		return err
 	}
 	created := core.CreatedRecord(now).Value.(int64)
-	_, err := c.Exec("INSERT INTO holdfast_store (id, version, created) VALUES (?, ?, ?)", &id, new(int64(firstVersion)), &created)
+	_, err := c.Exec("INSERT INTO holdfast_store (id, version, created, copying) VALUES (?, ?, ?, ?)",
+		&id, new(int64(firstVersion)), &created, &marker)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func Files(t testing.TB, dir string) map[string]string {
 	return files
 }
 
-// EditState lets change modify the state in dir, a namespace or a backup, and
+// EditState lets change modify the state in the namespace dir, and
 // stores the result with a valid checksum.
 func EditState(t testing.TB, dir string, change func(*disk.State)) {
 	t.Helper()

@@ -6,21 +6,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"math"
+	"path"
 	"strings"
 	"syscall"
 	"testing"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/explore"
-	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
 	holdfast "example.com/holdfast/v2"
-	"example.com/holdfast/v2/internal/backup"
-	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/storetest"
 )
@@ -36,7 +38,7 @@ func setupBackup(t testing.TB, d *simfs.Disk) {
 	s, err := holdfast.OpenReadOnly(t.Context(), simDir, tinyCrashOptions(d.Process()))
 	mustDo(t, err)
 	defer s.Close()
-	mustDo(t, second(filestore.Of(s).Backup(t.Context(), crashCopy, filestore.BackupOptions{})))
+	mustDo(t, second(transfer.BackupFile(t.Context(), s, crashCopy, transfer.Options{})))
 }
 
 // setupBackupSource creates a store with segments, a lease and a failed message.
@@ -99,12 +101,34 @@ func restoredAs(t testing.TB, setup func(testing.TB, *simfs.Disk), restore func(
 }
 
 func restoreOnDisk(o *holdfast.Options) error {
-	return second(filestore.Restore(context.Background(), crashCopy, crashRestored, o, filestore.VerifyOptions{Workers: 1}))
+	dir, err := storetest.Seams(o).FS.OpenRoot(path.Dir(crashCopy))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	backup, err := dir.Open(path.Base(crashCopy))
+	if err != nil {
+		return err
+	}
+	defer backup.Close()
+	return storetest.Restore(context.Background(), io.NewSectionReader(backup, 0, math.MaxInt64), crashRestored, o)
 }
 
-// noStoreYet reports whether err from Open means that no restore has finished.
-func noStoreYet(err error) bool {
-	return errors.Is(err, queue.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedRestore)
+// openRestored opens the restored store if it is usable.
+func openRestored(fsys fsguard.FS) (*holdfast.Store, error) {
+	s, err := holdfast.Open(context.Background(), crashRestored, tinyCrashOptions(fsys))
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.Status(context.Background(), queue.StatusOptions{}); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// unfinished reports whether err from openRestored means that no restore has finished.
+func unfinished(err error) bool {
+	return errors.Is(err, queue.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedInit) || errors.Is(err, core.ErrCopying)
 }
 
 // checkRestored requires a complete store. If an unacknowledged restore left
@@ -112,55 +136,29 @@ func noStoreYet(err error) bool {
 func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 	return func(t testing.TB, fsys fsguard.FS, j *explore.Journal) error {
 		_, acked := j.Last("restore", explore.Acked)
-		s, err := holdfast.Open(context.Background(), crashRestored, tinyCrashOptions(fsys))
-		switch {
-		case noStoreYet(err) && !acked:
-			if s, err = restoreAgain(fsys, err); err != nil {
+		s, err := openRestored(fsys)
+		if unfinished(err) && !acked {
+			if err := restoreOnDisk(tinyCrashOptions(fsys)); err != nil {
 				return fmt.Errorf("restored again: %w", err)
 			}
 			j.Ack("restore", nil)
-		case err != nil:
+			s, err = openRestored(fsys)
+		}
+		if err != nil {
 			return fmt.Errorf("open: %w", err)
 		}
 		defer s.Close()
-		report, err := filestore.Of(s).Verify(context.Background(), filestore.VerifyOptions{})
-		_, used := j.Last("probe")
-		if err != nil || !report.OK || !report.Confirmed && !used || report.Orphans != 0 && !used || report.Temps != 0 && !used {
-			return fmt.Errorf("verify: %+v, %v", report, err)
-		}
 		if _, err := s.Recover(context.Background()); err != nil {
 			return fmt.Errorf("recover: %w", err)
+		}
+		if report, err := filestore.Of(s).Verify(context.Background(), filestore.VerifyOptions{}); err != nil || !report.OK {
+			return fmt.Errorf("verify: %+v, %v", report, err)
 		}
 		if got, err := describeRestored(s); err != nil || got != want {
 			return fmt.Errorf("found\n%swant\n%s%v", got, want, err)
 		}
 		return storetest.CheckWritable(s, j)
 	}
-}
-
-// restoreAgain removes any interrupted restore and repeats it.
-func restoreAgain(fsys fsguard.FS, is error) (*holdfast.Store, error) {
-	o := tinyCrashOptions(fsys)
-	if errors.Is(is, holdfast.ErrInterruptedRestore) {
-		if err := restoreOnDisk(o); !errors.Is(err, holdfast.ErrInterruptedRestore) {
-			return nil, fmt.Errorf("restore over an interrupted restore: %v", err)
-		}
-		if _, err := holdfast.Create(context.Background(), crashRestored, o); !errors.Is(err, holdfast.ErrInterruptedRestore) {
-			return nil, fmt.Errorf("create over an interrupted restore: %v", err)
-		}
-		root, err := fsys.OpenRoot(crashRestored)
-		if err != nil {
-			return nil, err
-		}
-		defer root.Close()
-		if backup.RemoveAll(root, disk.RestoringDir) != nil {
-			return nil, errors.New("cannot remove the files of an interrupted restore")
-		}
-	}
-	if err := restoreOnDisk(o); err != nil {
-		return nil, err
-	}
-	return holdfast.Open(context.Background(), crashRestored, tinyCrashOptions(fsys))
 }
 
 func restoreScenario(want string) explore.Scenario {
@@ -178,7 +176,7 @@ func restoreScenario(want string) explore.Scenario {
 	}
 }
 
-// A crash leaves a complete store or none. A successful restore is durable.
+// A crash leaves a complete store or no usable one. A successful restore is durable.
 func TestCrashRestore(t *testing.T) {
 	t.Parallel()
 	explore.Explore(t, restoreScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(explore.Options{MaxImages: 8, AfterCheck: 1}))
@@ -213,7 +211,7 @@ func backupScenario(want string) explore.Scenario {
 			}
 			defer s.Close()
 			j.Begin("backup", nil)
-			if _, err := filestore.Of(s).Backup(context.Background(), crashCopy, filestore.BackupOptions{}); err != nil {
+			if _, err := transfer.BackupFile(context.Background(), s, crashCopy, transfer.Options{}); err != nil {
 				j.Fail("backup", err)
 				return
 			}
@@ -233,13 +231,12 @@ func backupScenario(want string) explore.Scenario {
 			}
 			_, acked := j.Last("backup", explore.Acked)
 			err = restoreOnDisk(tinyCrashOptions(fsys))
-			var bad *filestore.BackupError
 			switch {
 			case err == nil:
 			case acked:
 				return fmt.Errorf("restoring a whole copy: %w", err)
-			case errors.Is(err, fs.ErrNotExist), errors.As(err, &bad) && bad.Entry == disk.ManifestFile:
-				return nil // correctly reported as missing or incomplete
+			case errors.Is(err, fs.ErrNotExist):
+				return second(transfer.BackupFile(context.Background(), s, crashCopy, transfer.Options{}))
 			default:
 				return fmt.Errorf("restoring a part of a copy: %w", err)
 			}
@@ -257,8 +254,8 @@ func backupScenario(want string) explore.Scenario {
 	}
 }
 
-// After a crash the store is intact, and the backup is complete or has no
-// manifest. A successful backup is durable.
+// After a crash the store is intact, and the backup is complete, or missing
+// and can be repeated. A successful backup is durable.
 func TestCrashBackup(t *testing.T) {
 	t.Parallel()
 	explore.Explore(t, backupScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(explore.Options{MaxImages: 8, AfterCheck: -1}))
@@ -269,63 +266,6 @@ func TestFaultBackup(t *testing.T) {
 	t.Parallel()
 	s := backupScenario(restoredAs(t, setupBackup, restoreOnDisk))
 	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO}}))
-}
-
-// An I/O error is not reported as a bad backup.
-func TestRestoreReadError(t *testing.T) {
-	d := simfs.NewDisk()
-	setupBackup(t, d)
-	for _, op := range []fsguard.Op{fsguard.OpRead, fsguard.OpOpen, fsguard.OpOpenDir} {
-		w := faultfs.Wrap(d.Process(), faultfs.FailMatching(func(o fsguard.Op, path string) bool {
-			return o == op && strings.Contains(path, disk.ObjectsDir)
-		}, syscall.EIO, 1))
-		err := restoreOnDisk(tinyCrashOptions(w))
-		if !errors.Is(err, syscall.EIO) || errors.Is(err, holdfast.ErrBackup) {
-			t.Errorf("EIO at %s: %v", op, err)
-		}
-		if d.Exists(crashRestored) {
-			t.Errorf("EIO at %s: files were left behind", op)
-		}
-		if open := w.Open(); len(open) > 0 {
-			t.Errorf("left open: %q", open)
-		}
-	}
-}
-
-// An error before the commit point leaves nothing, not even the directory. A
-// later error leaves a complete store.
-func TestRestoreThatFailsLeavesNothing(t *testing.T) {
-	t.Parallel()
-	copied := simfs.NewDisk()
-	setupBackup(t, copied)
-	for name, plan := range map[string]func(n int, err error) faultfs.Plan{"before": faultfs.FailAt, "after": faultfs.FailAfter} {
-		failed, whole := 0, 0
-		for n := 1; ; n++ {
-			d := copied.Clone()
-			w := faultfs.Wrap(d.Process(), plan(n, syscall.EIO))
-			err := restoreOnDisk(tinyCrashOptions(w))
-			if !w.Fired() {
-				mustDo(t, err)
-				break
-			}
-			if err == nil {
-				continue // the operation was not essential
-			}
-			if failed++; !d.Exists(crashRestored) || strings.HasPrefix(err.Error(), "mkdir restored:") && name == "after" { // Restore cannot know that it created it
-				continue
-			}
-			s, no := holdfast.Open(t.Context(), crashRestored, tinyCrashOptions(d.Process()))
-			if no != nil {
-				t.Errorf("EIO %s operation %d, %v, leaves %v\n%s", name, n, err, no, w.Trace())
-				continue
-			}
-			whole++
-			mustDo(t, s.Close())
-		}
-		if failed < 30 || whole > 2 {
-			t.Errorf("EIO %s an operation: %d failures, %d left a store", name, failed, whole)
-		}
-	}
 }
 
 // tinyCrashOptions is crashOptions with thresholds that put records in segments.

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -24,6 +25,7 @@ import (
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
@@ -241,37 +243,30 @@ func TestRepackRaces(t *testing.T) {
 	}
 }
 
-// A backup that starts just before a repack can still read the old object.
+// A backup that starts just before a repack keeps Collect from deleting the old object.
 func TestRepackDuringBackup(t *testing.T) {
 	ctx := t.Context()
 	d, s, _ := storetest.SimFixture(t, withSparseObject, index.TinyConfig)
 	other := storetest.OpenSecond(t, d)
-	w := &stalledWriter{started: make(chan struct{}), resume: make(chan struct{})}
+	var backup strings.Builder
+	var once sync.Once
+	started, resume := make(chan struct{}), make(chan struct{})
+	stall := func(transfer.Phase, int64, int64) {
+		once.Do(func() { close(started) })
+		<-resume
+	}
 	done := make(chan error)
 	r, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{Progress: func(filestore.CollectReport) {
-		go func() { done <- second(filestore.Of(other).BackupTar(ctx, w, filestore.BackupOptions{})) }()
-		<-w.started
+		go func() { done <- second(transfer.Backup(ctx, other, &backup, transfer.Options{Progress: stall})) }()
+		<-started
 	}})
 	if !errors.Is(err, holdfast.ErrDeferred) || r.Repacked != 4 {
 		t.Errorf("Collect = %+v, %v; want a repack and then ErrDeferred", r, err)
 	}
-	close(w.resume)
+	close(resume)
 	mustDo(t, <-done)
-	mustDo(t, second(filestore.RestoreTar(ctx, strings.NewReader(w.text.String()), "/data/restored", storetest.SimOptions(d.Process()), filestore.VerifyOptions{})))
+	mustDo(t, storetest.Restore(ctx, strings.NewReader(backup.String()), "/data/restored", storetest.SimOptions(d.Process())))
 	mustDo(t, storetest.CollectAll(s, storetest.MustDump(t, s)))
-}
-
-type stalledWriter struct {
-	text            strings.Builder
-	started, resume chan struct{}
-}
-
-func (w *stalledWriter) Write(p []byte) (int, error) {
-	if w.text.Len() == 0 && len(p) > 0 {
-		close(w.started)
-		<-w.resume
-	}
-	return w.text.Write(p)
 }
 
 // objectFilePaths returns the paths of all object files with the given name.

@@ -3,23 +3,24 @@
 package kill
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
 	"syscall"
 	"testing"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
 	holdfast "example.com/holdfast/v2"
-	"example.com/holdfast/v2/internal/backup"
-	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/seam"
 	"example.com/holdfast/v2/internal/storetest"
@@ -36,7 +37,12 @@ func restoreAndDie(args []string) error {
 	}
 	plan := faultfs.StopAfter(n)
 	plan.OnStop = faultfs.KillSelf
-	_, err = filestore.Restore(context.Background(), args[0], args[1], storetest.Options(seam.Options{FS: faultfs.Wrap(fsguard.OS(), plan)}), filestore.VerifyOptions{})
+	backup, err := os.Open(args[0])
+	if err != nil {
+		return err
+	}
+	defer backup.Close()
+	err = storetest.Restore(context.Background(), backup, args[1], storetest.Options(seam.Options{FS: faultfs.Wrap(fsguard.OS(), plan)}))
 	if err == nil {
 		fmt.Println("restored")
 	}
@@ -51,10 +57,10 @@ func TestKilledRestore(t *testing.T) {
 	mustEnqueue(t, s, "mail", storetest.Smalls(9)...)
 	mustEnqueue(t, s, "mail", small("one"))
 	copied := filepath.Join(t.TempDir(), "copy")
-	mustDo(t, second(filestore.Of(s).Backup(t.Context(), copied, filestore.BackupOptions{})))
+	mustDo(t, second(transfer.BackupFile(t.Context(), s, copied, transfer.Options{})))
 	step := 1
 	if !testrun.Exhaustive() || testrun.RaceDetector() {
-		step = 9
+		step = 19
 	}
 	found := map[string]int{}
 	for n := 1; ; n += step {
@@ -69,29 +75,35 @@ func TestKilledRestore(t *testing.T) {
 		if reexec.KilledBy(err) != syscall.SIGKILL || len(lines) > 0 {
 			t.Fatalf("operation %d: %v, %q", n, err, lines)
 		}
-		switch _, err := holdfast.Open(t.Context(), dir, nil); {
-		case errors.Is(err, holdfast.ErrInterruptedRestore):
-			found["interrupted"]++
-			root, err := fsguard.OS().OpenRoot(dir)
-			mustDo(t, err)
-			if backup.RemoveAll(root, disk.RestoringDir) != nil {
-				t.Errorf("operation %d: what is left cannot be removed", n)
-			}
-			mustDo(t, root.Close(), second(filestore.Restore(t.Context(), copied, dir, nil, filestore.VerifyOptions{})))
-		case errors.Is(err, queue.ErrNoStore):
-			found["nothing"]++
-			if found["interrupted"] > 0 {
-				t.Errorf("operation %d: nothing is left, but an earlier kill left files", n)
-			}
-			mustDo(t, second(filestore.Restore(t.Context(), copied, dir, nil, filestore.VerifyOptions{})))
-		case err != nil:
-			t.Fatalf("operation %d: %v", n, err)
-		default:
+		pending, err := countPending(t, dir)
+		switch {
+		case err == nil:
 			found["whole"]++
+		case errors.Is(err, core.ErrCopying):
+			found["interrupted"]++
+		case !errors.Is(err, queue.ErrNoStore) && !errors.Is(err, holdfast.ErrInterruptedInit):
+			t.Fatalf("operation %d: %v", n, err)
+		}
+		if err != nil {
+			mustDo(t, storetest.Restore(t.Context(), bytes.NewReader(storetest.MustRead(t, copied)), dir, nil))
+			pending, err = countPending(t, dir)
+		}
+		if err != nil || pending != 10 {
+			t.Fatalf("operation %d: %d messages, %v", n, pending, err)
 		}
 		storetest.MustVerify(t, dir)
 	}
 	if found["interrupted"] == 0 || step == 1 && found["whole"] == 0 {
 		t.Errorf("found: %v", found)
 	}
+}
+
+func countPending(t *testing.T, dir string) (int64, error) {
+	s, err := holdfast.Open(t.Context(), dir, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer s.Close()
+	status, err := s.Status(t.Context(), queue.StatusOptions{})
+	return int64(status.Queues["mail"].Pending), err
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
 // Package admin implements the commands that maintain a whole store: init, set,
-// verify, collect, backup, restore and recover. It imports status to report
+// verify, collect, and recover. It imports status to report
 // unreferenced objects.
 package admin

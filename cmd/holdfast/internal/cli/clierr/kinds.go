@@ -86,6 +86,7 @@ var Kinds = []Kind{
 	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},
 	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
 
+	{transfer.ErrBackup, "bad_backup", ExitRefused, ""}, // only another backup helps
 	{transfer.ErrSourceChanged, "source_changed", ExitRefused, ""},
 	{transfer.ErrInUse, "source_in_use", ExitRefused, ""},
 	{transfer.ErrMismatch, "copy_mismatch", ExitOperator, ""},
@@ -98,13 +99,11 @@ var Kinds = []Kind{
 	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover {store}"},
 	{queue.ErrNoStore, "no_store", ExitOperator, "holdfast init {store}"}, // refined by Session.Report
 	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume {store}"},
-	{holdfast.ErrInterruptedRestore, "interrupted_restore", ExitOperator, "rm -r {dir}/.fs-safe-queue-v2.restoring"},
 	{holdfast.ErrLockMissing, "lock_missing", ExitOperator, ""}, // see AdviceFor
-	{holdfast.ErrBackup, "bad_backup", ExitRefused, ""},         // only another backup helps
 	{queue.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
 	{queue.ErrVersion, "version", ExitOperator, "holdfast version"},
 	{queue.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
-	{core.ErrCopying, "copying", ExitOperator, "holdfast copy --help"},
+	{core.ErrCopying, "copying", ExitOperator, ""},
 	{queue.ErrReplaced, "replaced", ExitOperator, FallbackCommand},
 
 	{queue.ErrDenied, "denied", ExitOperator, ""},

@@ -23,6 +23,7 @@ import (
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/transfer"
 	v1 "example.com/holdfast/v1"
 	holdfast "example.com/holdfast/v2"
 )
@@ -40,7 +41,7 @@ func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
 		{&queue.BatchError{Refused: []queue.Refusal{{Err: queue.ErrDuplicate}}}, "duplicate", 5},
 		{&queue.UncertainError{Err: fs.ErrClosed}, "uncertain", 3},
 		{&holdfast.StaleLockError{}, "stale_lock", 3},
-		{&filestore.BackupError{Err: queue.ErrCorrupt}, "bad_backup", 5},
+		{fmt.Errorf("%w: %w", transfer.ErrBackup, queue.ErrDamaged), "bad_backup", 5},
 		{&queue.CorruptError{}, "corrupt", 3},
 		{&queue.CorruptError{Err: queue.ErrVersion}, "version", 3},
 		{&filestore.ImportingError{}, "importing", 5},

@@ -1,6 +1,7 @@
 //go:build unix
 
-// Package copycmd implements the copy and salvage commands on top of package transfer.
+// Package copycmd implements the copy, backup, restore and salvage commands on top
+// of package transfer.
 package copycmd
 
 import (
@@ -20,13 +21,13 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
-	holdfast "example.com/holdfast/v2"
 )
 
 type command struct {
 	*session.Session
 	from, to     storeurl.URL
 	yes, restart bool
+	skipDamaged  bool
 
 	phase   transfer.Phase // of the last progress line
 	printed time.Time
@@ -67,6 +68,7 @@ its flag.`,
 	flags.StringVar(&to, "to", "", "the `URL` of the destination")
 	flags.BoolVar(&c.yes, "yes", false, "confirm that all clients of the source are stopped; required without a terminal")
 	flags.BoolVar(&c.restart, "restart", false, "discard an unfinished copy in the destination instead of resuming it")
+	skipDamagedFlag(cmd, &c.skipDamaged)
 	return cmd
 }
 
@@ -109,7 +111,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 	}
 	defer target.Close() // every commit is durable already
 
-	report, err := transfer.Copy(ctx, source, target, transfer.Options{Restart: c.restart, Progress: c.progress})
+	report, err := transfer.Copy(ctx, source, target, transfer.Options{SkipDamaged: c.skipDamaged, Restart: c.restart, Progress: c.progress})
 	if err != nil {
 		return err
 	}
@@ -157,6 +159,7 @@ func (c *command) print(r transfer.Report) {
 	}
 	c.Printf("%s and verified %s: %d pending (%d had been processing), %d failed\n",
 		verb, display.Plural(r.Queues, "queue"), r.Pending, r.Released, r.Failed)
+	listSkipped(c.Out, r.Skipped)
 	c.Printf("point your clients at %s; the source still holds the same messages, so do not use both\n", display.Printable(c.to.String()))
 }
 
@@ -173,7 +176,7 @@ var copyRemedies = []remedy{
 	{transfer.ErrMismatch, "the destination is not usable; run the command again with --restart"},
 	{transfer.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
 	{core.ErrMarker, "if another copy is running, let it finish"},
-	{queue.ErrDamaged, "cancel the message in the source (purge it if it has failed, and forget it if it is retained), then copy again"},
+	{queue.ErrDamaged, skipAdvice},
 	{queue.ErrNoStore, "check the URL"},
 	{queue.ErrNotEmpty, "choose a new location for --to"},
 	{queue.ErrFull, "free some space, then " + resume},

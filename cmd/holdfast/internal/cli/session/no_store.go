@@ -36,17 +36,12 @@ func (sess *Session) isV1Directory(k clierr.Kind) bool {
 // command. It suggests init only if the directory is empty or missing.
 func explainNoStore(dir string) (text, run string) {
 	listed, err := os.ReadDir(dir)
-	has := func(name string) bool {
-		return slices.ContainsFunc(listed, func(e fs.DirEntry) bool { return e.Name() == name })
-	}
 	const mount = "; check the path and that its disk is mounted, or create a store"
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && len(listed) == 0:
 		return mount, "holdfast init {store}"
 	case err != nil:
 		return mount, "ls -ld {dir}"
-	case has("manifest.json") && has("state.json"):
-		return "; this is a backup: restore it into another directory", "holdfast restore {dir} --dir {dir}-restored"
 	}
 	return "; select a store with --store or HOLDFAST_STORE, or create one in an empty directory with holdfast init", "holdfast help stores"
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package admin
+package copycmd
 
 import (
 	"os"
@@ -12,33 +12,26 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/transfer"
 )
 
-type restoredLine struct {
-	Dir string `json:"dir"`
-	filestore.Restored
-}
-
-// Covers directory and tar backups, and the error code of each refusal.
+// Covers files and pipes, and the error code of each refusal.
 func TestBackupAndRestore(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "mail", `{"n":1}`, "--id", "a")
 	s.Must("enqueue", "mail", `{"n":2}`, "--id", "b")
 	claimed := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "mail", "--lease", "none", "--json"))
 	dir := t.TempDir()
-	copied, tape := filepath.Join(dir, "copy"), filepath.Join(dir, "copy.tar")
+	file := filepath.Join(dir, "backup")
 
-	b := clitest.Decode[filestore.BackupReport](t, s.Must("backup", copied, "--json"))
-	if b.Messages != 2 || b.Files != 4 || b.Bytes == 0 {
+	b := clitest.Decode[transfer.BackupReport](t, s.Must("backup", file, "--json"))
+	if b.Pending != 2 || b.Released != 1 {
 		t.Errorf("%+v", b)
 	}
-	if got := s.Run("backup", copied); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "another directory") {
-		t.Errorf("second backup: %+v", got)
-	}
-	got := s.Run("backup", "-", "--json")
-	if got.Code != 0 || clitest.Decode[filestore.BackupReport](t, got.Err).Store != b.Store || os.WriteFile(tape, []byte(got.Out), 0o600) != nil {
-		t.Fatalf("as a stream: %d, %s", got.Code, got.Err)
+	s.Refused(clierr.ExitRefused, "exists", "backup", file)
+	piped := s.Run("backup", "-", "--json")
+	if piped.Code != 0 || clitest.Decode[transfer.BackupReport](t, piped.Err).Store != b.Store {
+		t.Fatalf("to a pipe: %d, %s", piped.Code, piped.Err)
 	}
 	if got := (&clitest.Runner{T: t, Dir: s.Dir, TTY: true}).Run("backup", "-"); got.Code != clierr.ExitUsage || got.Out != "" {
 		t.Errorf("to a terminal: %+v", got)
@@ -47,18 +40,14 @@ func TestBackupAndRestore(t *testing.T) {
 	if got := s.Run("backup", filepath.Join(dir, "no", "copy")); got.Code != clierr.ExitIO || !strings.Contains(got.Err, "parent") {
 		t.Errorf("without its parent: %+v", got)
 	}
-	if got := (&clitest.Runner{T: t, Dir: copied}).Run("restore", copied); got.Code != clierr.ExitRefused || strings.Contains(got.Err, "init") || !strings.Contains(got.Err, "--store") {
-		t.Errorf("into the backup: %+v", got)
-	}
-	s.Refused(clierr.ExitRefused, "exists", "restore", copied)
-	if got := s.Run("restore", copied); !strings.Contains(got.Err, "--store") {
-		t.Errorf("over a store: %q", got.Err)
+	if got := s.Run("restore", file); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "--store") {
+		t.Errorf("over a store: %+v", got)
 	}
 
-	for name, from := range map[string]string{"directory": copied, "file": tape, "stdin": "-"} {
+	for name, from := range map[string]string{"file": file, "stdin": "-"} {
 		r := &clitest.Runner{T: t, Dir: filepath.Join(dir, "restored-"+name)}
-		l := clitest.Decode[restoredLine](t, r.MustFeed(got.Out, "restore", from, "--json"))
-		if l.Dir != r.Dir || l.CopyOf != b.Store || l.Store == b.Store || l.Returned != 1 || l.Messages != 2 {
+		l := clitest.Decode[transfer.BackupReport](t, r.MustFeed(piped.Out, "restore", from, "--json"))
+		if l.Store != b.Store || l.Totals != b.Totals {
 			t.Errorf("%s: %+v", name, l)
 		}
 		r.Refused(clierr.ExitUsage, "invalid_receipt", "ack", claimed.Receipt)
@@ -67,42 +56,50 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 		r.Must("verify")
 	}
-	text := (&clitest.Runner{T: t, Dir: filepath.Join(dir, "told")}).Must("restore", copied)
-	if !strings.Contains(text, "restored a store in ") || !strings.Contains(text, "delivered again") {
-		t.Errorf("text output: %q", text)
-	}
 
 	fresh := &clitest.Runner{T: t, Dir: filepath.Join(dir, "fresh")}
-	if err := os.Remove(filepath.Join(copied, "manifest.json")); err != nil {
-		t.Fatal(err)
-	}
-	if l := clitest.Decode[session.ErrorLine](t, fresh.Refused(clierr.ExitRefused, "bad_backup", "restore", copied).Err); !strings.Contains(l.Error, "manifest.json") {
-		t.Errorf("%+v", l)
+	short, other := filepath.Join(dir, "short"), filepath.Join(dir, "other")
+	for path, text := range map[string]string{short: piped.Out[:len(piped.Out)-1], other: "{}"} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	fresh.Refused(clierr.ExitIO, "io", "restore", filepath.Join(dir, "nowhere"))
-	if err := os.MkdirAll(filepath.Join(fresh.Dir, ".fs-safe-queue-v2.restoring"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for _, args := range [][]string{{"restore", tape}, {"init"}, {"status"}} {
-		l := clitest.Decode[session.ErrorLine](t, fresh.Refused(clierr.ExitOperator, "interrupted_restore", args...).Err)
-		if l.Run != "rm -r "+fresh.Dir+"/.fs-safe-queue-v2.restoring" {
-			t.Errorf("%q: %+v", args, l)
-		}
+	fresh.Refused(clierr.ExitRefused, "bad_backup", "restore", other)
+	fresh.Refused(clierr.ExitOperator, "no_store", "status")
+	fresh.Refused(clierr.ExitRefused, "bad_backup", "restore", short)
+	fresh.Refused(clierr.ExitOperator, "copying", "status")
+	if text := fresh.Must("restore", file); !strings.Contains(text, "2 pending") || !strings.Contains(text, "delivered again") {
+		t.Errorf("text output: %q", text)
 	}
 }
 
-// A damaged payload stops the backup, and the error suggests verify.
-func TestBackupOfADamagedStore(t *testing.T) {
-	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
+// A damaged payload stops each command, and the error names the flag that skips it.
+func TestSkipDamaged(t *testing.T) {
+	dir := t.TempDir()
+	s := &clitest.Runner{T: t, Dir: filepath.Join(dir, "store")}
 	s.Must("init")
 	s.Must("enqueue", "chat", `"whole"`, "--id", "m")
+	flipped := filepath.Join(dir, "flipped")
+	if err := os.WriteFile(flipped, []byte(strings.Replace(s.Must("backup", "-"), "whole", "wh0le", 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	payloads, err := filepath.Glob(filepath.Join(s.Dir, ".fs-safe-queue-v2", "objects", "*", "payload.json"))
 	if err != nil || len(payloads) != 1 || os.WriteFile(payloads[0], []byte(`"wh0le"`), 0o600) != nil {
 		t.Fatal(payloads, err)
 	}
-	l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "damaged", "backup", s.Dir+"-copy").Err)
-	if !strings.Contains(l.Error, "chat/m") || l.Run != "holdfast verify --dir "+s.Dir {
-		t.Errorf("%+v", l)
+	r := &clitest.Runner{T: t}
+	for _, args := range [][]string{
+		{"backup", filepath.Join(dir, "backup"), "--store", s.Dir},
+		{"restore", flipped, "--store", filepath.Join(dir, "restored")},
+		{"copy", "--from", s.Dir, "--to", filepath.Join(dir, "copied"), "--yes"},
+	} {
+		if got := r.Run(args...); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "chat/m") || !strings.Contains(got.Err, "--skip-damaged") {
+			t.Errorf("%s: %+v", args[0], got)
+		}
+		if got := r.Must(append(args, "--skip-damaged")...); !strings.Contains(got, "skipped chat/m (pending)") {
+			t.Errorf("%s: %q", args[0], got)
+		}
 	}
 }
 

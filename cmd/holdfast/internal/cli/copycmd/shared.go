@@ -1,0 +1,62 @@
+//go:build unix
+
+package copycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/transfer"
+	holdfast "example.com/holdfast/v2"
+)
+
+const skipAdvice = "add --skip-damaged to leave out and list such messages"
+
+func skipDamagedFlag(cmd *cobra.Command, value *bool) {
+	cmd.Flags().BoolVar(value, "skip-damaged", false, "leave out and list messages whose payload is damaged; they count as failed and purged")
+}
+
+func listSkipped(w io.Writer, skipped []transfer.Skipped) {
+	for _, m := range skipped {
+		fmt.Fprintf(w, "skipped %s/%s (%s): its payload is damaged\n", m.Queue, m.ID, m.State)
+	}
+}
+
+// openTarget opens or creates the selected store. It finishes a creation that
+// an earlier run did not.
+func openTarget(ctx context.Context, sess *session.Session) (session.Store, error) {
+	if !sess.IsFile() {
+		return storeurl.OpenOrCreate(ctx, sess.URL.Raw(), sess.StoreOptions())
+	}
+	target, err := holdfast.OpenOrCreate(ctx, sess.Dir, sess.Options())
+	if errors.Is(err, holdfast.ErrInterruptedInit) {
+		return sess.Engine.Resume(ctx, sess.Dir, sess.Options())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return target, nil
+}
+
+// terminalProgress keeps one line on stderr up to date, if that is a terminal.
+func terminalProgress(sess *session.Session) (update func(transfer.Phase, int64, int64), finish func()) {
+	if sess.JSON || !sess.IsTerminal(sess.Stderr) {
+		return nil, func() {}
+	}
+	var printed time.Time
+	update = func(phase transfer.Phase, done, _ int64) {
+		if now := sess.Now(); now.Sub(printed) >= 200*time.Millisecond {
+			printed = now
+			fmt.Fprintf(sess.Stderr, "\r%s: %s\x1b[K", phase, display.Plural(done, "message"))
+		}
+	}
+	return update, func() { fmt.Fprint(sess.Stderr, "\r\x1b[K") }
+}

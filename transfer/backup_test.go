@@ -1,0 +1,287 @@
+//go:build unix
+
+package transfer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/backupstream"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/enginetest/everyfield"
+	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+func backupOf(s store, o Options) []byte {
+	var b bytes.Buffer
+	must(Backup(ctx, s, &b, o))
+	return b.Bytes()
+}
+
+func restoreInto(s store, backup []byte, o Options) store {
+	must(Restore(ctx, bytes.NewReader(backup), s, o))
+	return s
+}
+
+// Each engine's backup goes into the next engine, so each is read and written.
+func TestBackupIntoAnotherEngine(t *testing.T) {
+	for i, engine := range engines {
+		next := engines[(i+1)%len(engines)]
+		t.Run(engine+" to "+next, func(t *testing.T) {
+			source, destination := creator(t, engine), creator(t, next)
+			from, to := fill(source()), destination()
+			var b bytes.Buffer
+			written := must(Backup(ctx, from, &b, small))
+			restored := must(Restore(ctx, bytes.NewReader(b.Bytes()), to, small))
+			if want := (Totals{Queues: 4, Pending: 16, Released: 2, Failed: 3, PayloadBytes: 14*59 + 5}); written.Totals != want || !reflect.DeepEqual(restored, written) {
+				t.Errorf("wrote %+v and restored %+v, want %+v", written, restored, want)
+			}
+			wantCopy(t, from, to)
+			old, next := must(from.Load(ctx, "mail", "z", queue.LoadOptions{})), must(to.Load(ctx, "mail", "z", queue.LoadOptions{}))
+			if next.Fence != old.Fence+fenceGap {
+				t.Errorf("the fence is %d after %d", next.Fence, old.Fence)
+			}
+			wantError(t, errOf(Restore(ctx, &b, to, small)), queue.ErrNotEmpty)
+
+			from = source()
+			past := fillFeatures(from)
+			wantFeatures(t, from, restoreInto(destination(), backupOf(from, Options{}), Options{}), past)
+		})
+	}
+}
+
+func TestEveryFieldIsBackedUp(t *testing.T) {
+	for _, m := range everyfield.Messages(t, time.Now()) {
+		now := time.Now().Truncate(time.Millisecond)
+		options := &memory.Options{Now: func() time.Time { return now }}
+		from, to := memory.New(options), memory.New(options)
+		must(from.Enqueue(ctx, "mail", m))
+		restoreInto(to, backupOf(from, Options{}), Options{})
+		everyfield.Check(t, to, "mail", m, func(d time.Duration) { now = now.Add(d) })
+	}
+}
+
+// Work goes on between the pages of a backup, and none of it is in the backup.
+func TestBackupIsOneSnapshot(t *testing.T) {
+	for _, engine := range []string{"memory", "file", "sqlite"} {
+		t.Run(engine, func(t *testing.T) {
+			from := fill(creator(t, engine)())
+			want := dump(restoreInto(memory.New(nil), backupOf(from, Options{}), Options{}))
+			pages := 0
+			backup := backupOf(from, Options{pageSize: 3, Progress: func(Phase, int64, int64) {
+				pages++
+				enqueue(from, "mail", fmt.Sprint("new", pages), "", 0)
+				drain(from)
+				must(from.DeleteQueue(ctx, "mail/out"))
+				if _, err := from.CollectGarbage(ctx); !errors.Is(err, holdfast.ErrDeferred) {
+					check(err)
+				}
+			}})
+			if got := dump(restoreInto(memory.New(nil), backup, Options{})); got != want || pages < 5 {
+				t.Errorf("after %d pages got\n%s\nwant\n%s", pages, got, want)
+			}
+		})
+	}
+}
+
+func TestRedisMustNotChangeDuringBackup(t *testing.T) {
+	from := fill(creator(t, "redis")())
+	for len(drain(from)) > 0 && len(must(from.Claim(ctx, "mail", queue.ClaimOptions{})).Deliveries) > 0 {
+	}
+	must(from.Reap(ctx, queue.ReapOptions{}))
+	idleWorker := func(Phase, int64, int64) {
+		for _, name := range []string{"mail", "mail/out", "drained", "unknown"} {
+			if c := must(from.Claim(ctx, name, queue.ClaimOptions{})); len(c.Deliveries) > 0 {
+				t.Fatalf("%s is not idle", name)
+			}
+		}
+		must(from.Reap(ctx, queue.ReapOptions{}))
+		must(from.CollectGarbage(ctx))
+		short, cancel := context.WithTimeout(ctx, 20*time.Millisecond) // it would wait for ever
+		defer cancel()
+		_, _ = from.Wait(short, queue.WaitOptions{Queues: []string{"drained"}, For: queue.WaitReady})
+	}
+	backupOf(from, Options{pageSize: 3, Progress: idleWorker})
+
+	var partial bytes.Buffer
+	_, err := Backup(ctx, from, &partial, during(Copying, func() { enqueue(from, "mail", "0", "", 0) }))
+	wantError(t, err, ErrSourceChanged)
+	wantError(t, errOf(Restore(ctx, &partial, memory.New(nil), Options{})), ErrBackup)
+}
+
+// The snapshot finishes a removal, whose effect on other queues an export cannot show.
+func TestBackupDuringRemoval(t *testing.T) {
+	for _, engine := range []string{"memory", "file", "sqlite"} {
+		t.Run(engine, func(t *testing.T) {
+			flow, from := memory.New(nil), creator(t, engine)()
+			child := queue.Flow{Queue: "jobs", Message: queue.Message{ID: "child", Payload: one}}
+			must(flow.EnqueueFlow(ctx, queue.Flow{Queue: "parents", Message: queue.Message{ID: "parent", Payload: one}, Children: []queue.Flow{child}}))
+			records := must(side(flow).Export(ctx, "", 100)).Records
+			for i, r := range records {
+				if q, ok := r.Value.(core.Queue); ok && r.Key == "queue jobs" {
+					q.Removal = "pending"
+					records[i].Value = q
+				}
+			}
+			check(side(from).Import(ctx, "", "", append(records, core.Record{Key: "note jobs removal", Value: core.RemovalNote{Expires: 1}})))
+			before := must(side(from).Export(ctx, "", 1)).Revision
+
+			to := restoreInto(memory.New(nil), backupOf(from, Options{pageSize: 1}), Options{})
+			if got := must(to.Outcome(ctx, queue.Ref{Queue: "parents", ID: "parent"})); got.State != queue.Failed {
+				t.Errorf("the parent is %s", got.State)
+			}
+			if must(side(from).Export(ctx, "", 1)).Revision != before {
+				t.Error("the backup changed its source")
+			}
+		})
+	}
+}
+
+// Each run is killed one commit later, and finds what the run before it left.
+func TestInterruptedRestore(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		from, to := fill(memory.New(nil)), create()
+		backup, o := backupOf(from, Options{}), Options{pageSize: 12}.withDefaults()
+		for n := 1; ; n++ {
+			_, err := restore(ctx, bytes.NewReader(backup), killedAfter(to, n), o)
+			if err == nil || must(side(to).Export(ctx, "", 1)).Marker == "" {
+				if n < 5 {
+					t.Errorf("open after %d commits", n)
+				}
+				break
+			}
+			wantError(t, err, errKilled)
+			wantClosed(t, to)
+		}
+		wantCopy(t, from, to)
+	})
+}
+
+func TestStoreForRestoreStartsClosed(t *testing.T) {
+	for engine, url := range map[string]func(t *testing.T) string{
+		"file":   func(t *testing.T) string { return filepath.Join(t.TempDir(), "store") },
+		"sqlite": func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "store") },
+		"redis":  func(t *testing.T) string { return redistest.Start(t, redistest.Options{}).URL("store") },
+	} {
+		t.Run(engine, func(t *testing.T) {
+			to := must(storeurl.Create(ForRestore(ctx), url(t), nil))
+			defer to.Close()
+			wantClosed(t, to)
+			must(restoreInto(to, backupOf(memory.New(nil), Options{}), Options{}).Status(ctx, queue.StatusOptions{}))
+		})
+	}
+}
+
+func TestRestoreReadErrorIsNotABadBackup(t *testing.T) {
+	backup := backupOf(fill(memory.New(nil)), Options{})
+	for n := 0; n <= len(backup); n += max(1, min(97, len(backup)-n)) {
+		_, err := Restore(ctx, io.MultiReader(bytes.NewReader(backup[:n]), iotest.ErrReader(syscall.EIO)), memory.New(nil), Options{})
+		if !errors.Is(err, syscall.EIO) || errors.Is(err, ErrBackup) {
+			t.Fatalf("after %d bytes: %v", n, err)
+		}
+	}
+}
+
+func TestRestoreChecksRecordsAgainstEachOther(t *testing.T) {
+	var b bytes.Buffer
+	w := must(backupstream.NewWriter(&b, backupstream.Header{Store: "forged"}))
+	m := &core.Message{Generation: "g", Seq: 7, State: queue.Ready, Payload: &core.Payload{Data: one}}
+	check(w.Write(backupstream.Entry{Record: core.Record{Key: "slot q a", Value: core.Slot{Pending: m}}}))
+	check(w.Write(backupstream.Entry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: 7}}}))
+	check(w.Close(backupstream.End{}))
+	to := must(holdfast.Create(ctx, filepath.Join(t.TempDir(), "to"), nil))
+	defer to.Close()
+	wantError(t, errOf(Restore(ctx, &b, to, Options{})), queue.ErrCorrupt)
+	wantClosed(t, to)
+}
+
+func TestWrappedStoreIsRefused(t *testing.T) {
+	wantError(t, errOf(Backup(ctx, struct{ queue.Store }{memory.New(nil)}, io.Discard, Options{})), queue.ErrInvalid)
+}
+
+func TestBackupFileOverwritesNothing(t *testing.T) {
+	from, dir := fill(creator(t, "file")()).(*holdfast.Store), t.TempDir()
+	check(os.WriteFile(dir+"/used", one, 0o600))
+	check(os.WriteFile(dir+"/crashed"+partialSuffix, one, 0o600))
+	check(os.Symlink(from.Dir(), dir+"/link"))
+	check(os.Symlink(from.Dir()+"/new", dir+"/dangling"))
+	for path, want := range map[string]error{
+		dir + "/used": queue.ErrExists, dir + "/dangling": queue.ErrExists, dir + "/link": queue.ErrExists,
+		dir + "/link/new": queue.ErrInvalid, from.Dir() + "/new": queue.ErrInvalid,
+		dir + "/no/parent": fs.ErrNotExist, dir + "/crashed": nil,
+	} {
+		wantError(t, errOf(BackupFile(ctx, from, path, Options{})), want)
+	}
+	must(BackupFile(ctx, from, dir+"/raced", during(Copying, func() {
+		wantError(t, errOf(BackupFile(ctx, from, dir+"/raced", Options{})), queue.ErrExists)
+	})))
+	_, err := BackupFile(ctx, from, dir+"/taken", during(Copying, func() { check(os.WriteFile(dir+"/taken", one, 0o600)) }))
+	wantError(t, err, queue.ErrExists)
+
+	if got := string(must(os.ReadFile(dir+"/used"))) + string(must(os.ReadFile(dir+"/taken"))); got != "11" {
+		t.Errorf("the files now hold %q", got)
+	}
+	if left := must(filepath.Glob(dir + "/*" + partialSuffix)); left != nil {
+		t.Errorf("left %q", left)
+	}
+	if mode := must(os.Stat(dir + "/raced")).Mode(); mode != 0o600 {
+		t.Errorf("the mode is %v", mode)
+	}
+}
+
+// A store of 64 MiB passes through each engine while the live heap stays far below that.
+func TestMemoryIsBounded(t *testing.T) {
+	const messages, size, limit = 2048, 32 << 10, 28 << 20
+	path := filepath.Join(t.TempDir(), "backup")
+	file := must(os.Create(path))
+	defer file.Close()
+	w := must(backupstream.NewWriter(file, backupstream.Header{Store: "generated"}))
+	// Half of the bytes are in the records, which an engine might cache.
+	meta := &core.Meta{Headers: map[string]string{"h": strings.Repeat("x", size/2)}}
+	payload := &core.Payload{Data: bytes.Repeat(one, size/2)}
+	for i := range uint64(messages) {
+		m := &core.Message{Generation: fmt.Sprint("g", i), Seq: i, State: queue.Ready, EnqueuedAt: 1, Payload: payload, Meta: meta}
+		check(w.Write(backupstream.Entry{Record: core.Record{Key: fmt.Sprintf("slot q m%05d", i), Value: core.Slot{Pending: m}}}))
+	}
+	check(w.Write(backupstream.Entry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: messages, Extended: true, Counters: queue.Counters{Enqueued: messages}}}}))
+	check(w.Close(backupstream.End{}))
+
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	for _, engine := range []string{"file", "sqlite", "redis"} {
+		t.Run(engine, func(t *testing.T) {
+			s := creator(t, engine)()
+			var peak int64
+			base := heap()
+			o := Options{Progress: func(Phase, int64, int64) { peak = max(peak, heap()-base) }}
+			must(Restore(ctx, io.NewSectionReader(file, 0, 2*messages*size), s, o))
+			restoring := peak
+			r := must(Backup(ctx, s, io.Discard, o))
+			t.Logf("peak: %d MiB in the restore, %d MiB with the backup", restoring>>20, peak>>20)
+			if peak > limit || r.Pending != messages {
+				t.Errorf("the heap grew by %d bytes for %d messages", peak, r.Pending)
+			}
+		})
+	}
+}

@@ -1,0 +1,25 @@
+//go:build unix
+
+package storetest
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"example.com/holdfast/transfer"
+	holdfast "example.com/holdfast/v2"
+)
+
+// Restore restores a backup into dir as the command does.
+func Restore(ctx context.Context, backup io.Reader, dir string, o *holdfast.Options) error {
+	s, err := holdfast.OpenOrCreate(transfer.ForRestore(ctx), dir, o)
+	if errors.Is(err, holdfast.ErrInterruptedInit) {
+		s, err = holdfast.ResumeCreate(transfer.ForRestore(ctx), dir, o)
+	}
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return Second(transfer.Restore(ctx, backup, s, transfer.Options{}))
+}
