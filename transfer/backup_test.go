@@ -103,8 +103,7 @@ func TestBackupIsOneSnapshot(t *testing.T) {
 
 func TestRedisMustNotChangeDuringBackup(t *testing.T) {
 	from := fill(creator(t, "redis")())
-	for len(drain(from)) > 0 && len(must(from.Claim(ctx, "mail", queue.ClaimOptions{})).Deliveries) > 0 {
-	}
+	drain(from)
 	must(from.Reap(ctx, queue.ReapOptions{}))
 	idleWorker := func(Phase, int64, int64) {
 		for _, name := range []string{"mail", "mail/out", "drained", "unknown"} {
@@ -116,7 +115,7 @@ func TestRedisMustNotChangeDuringBackup(t *testing.T) {
 		must(from.CollectGarbage(ctx))
 		short, cancel := context.WithTimeout(ctx, 20*time.Millisecond) // it would wait for ever
 		defer cancel()
-		_, _ = from.Wait(short, queue.WaitOptions{Queues: []string{"drained"}, For: queue.WaitReady})
+		_, _ = from.Wait(short, queue.WaitOptions{Queues: []string{"mail"}})
 	}
 	backupOf(from, Options{pageSize: 3, Progress: idleWorker})
 
