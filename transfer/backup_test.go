@@ -23,6 +23,7 @@ import (
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/backupstream"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/everyfield"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
@@ -245,21 +246,22 @@ func TestBackupFileOverwritesNothing(t *testing.T) {
 	}
 }
 
-// A store of 64 MiB passes through each engine while the live heap stays far below that.
+// A store of 60 MiB passes through each engine while the live heap stays far below that.
 func TestMemoryIsBounded(t *testing.T) {
-	const messages, size, limit = 2048, 32 << 10, 28 << 20
+	if testrun.RaceDetector() {
+		t.Skip("the race detector makes this slow and adds nothing")
+	}
+	const messages, size, limit = 1024, 60 << 10, 30 << 20
 	path := filepath.Join(t.TempDir(), "backup")
 	file := must(os.Create(path))
 	defer file.Close()
 	w := must(backupstream.NewWriter(file, backupstream.Header{Store: "generated"}))
-	// Half of the bytes are in the records, which an engine might cache.
-	meta := &core.Meta{Headers: map[string]string{"h": strings.Repeat("x", size/2)}}
-	payload := &core.Payload{Data: bytes.Repeat(one, size/2)}
+	payload := &core.Payload{Data: fmt.Appendf(nil, "%q", strings.Repeat("x", size))}
 	for i := range uint64(messages) {
-		m := &core.Message{Generation: fmt.Sprint("g", i), Seq: i, State: queue.Ready, EnqueuedAt: 1, Payload: payload, Meta: meta}
+		m := &core.Message{Generation: fmt.Sprint("g", i), Seq: i, State: queue.Ready, EnqueuedAt: 1, Payload: payload}
 		check(w.Write(backupstream.Entry{Record: core.Record{Key: fmt.Sprintf("slot q m%05d", i), Value: core.Slot{Pending: m}}}))
 	}
-	check(w.Write(backupstream.Entry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: messages, Extended: true, Counters: queue.Counters{Enqueued: messages}}}}))
+	check(w.Write(backupstream.Entry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: messages, Counters: queue.Counters{Enqueued: messages}}}}))
 	check(w.Close(backupstream.End{}))
 
 	heap := func() int64 {

@@ -58,8 +58,11 @@ func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupRe
 	if err != nil {
 		return BackupReport{}, err
 	}
-	if to.file != nil {
-		if err := finishFileStore(ctx, to, in.Header); err != nil {
+	if err := to.Check(ctx); err != nil { // the checksums do not prove that the records fit together
+		return BackupReport{}, err
+	}
+	if to.file != nil && in.Header.OnDeadOwner != "" {
+		if err := to.file.Set(ctx, filestore.Settings{OnDeadOwner: in.Header.OnDeadOwner}); err != nil {
 			return BackupReport{}, err
 		}
 	}
@@ -69,18 +72,6 @@ func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupRe
 	report := s.report()
 	report.Released = in.End.Released
 	return BackupReport{in.Header.Store, in.Header.Taken, report.Totals, report.Skipped}, nil
-}
-
-// finishFileStore checks the records against each other, which only the file
-// engine can do in bounded memory, and restores the store's settings.
-func finishFileStore(ctx context.Context, to endpoint, h backupstream.Header) error {
-	if err := to.Check(ctx); err != nil {
-		return err
-	}
-	if h.OnDeadOwner == "" {
-		return nil
-	}
-	return to.file.Set(ctx, filestore.Settings{OnDeadOwner: h.OnDeadOwner})
 }
 
 // fenceGap is added to the fence, so that it exceeds every fence that the

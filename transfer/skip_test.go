@@ -30,7 +30,7 @@ func fillDoomed(s store) store {
 	add("keys", queue.Message{ID: "successor", Key: "k", Group: "g", Payload: one})
 	add("plain", queue.Message{ID: "running", Payload: doomed})
 	claimID(s, "plain", "running")
-	add("plain", queue.Message{ID: "running", Payload: one})
+	add("plain", queue.Message{ID: "running", Payload: one, IfExists: queue.Replace})
 	add("plain", queue.Message{ID: "failed", Payload: doomed})
 	must(s.Fail(ctx, claimID(s, "plain", "failed"), queue.FailOptions{As: "renamed"}))
 	add("steps", queue.Message{ID: "checkpoint", Payload: one})

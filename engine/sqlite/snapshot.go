@@ -11,19 +11,10 @@ import (
 // continue while f runs, but the write-ahead log cannot be reset.
 func (db *database) Snapshot(ctx context.Context, f func(core.Snapshot) error) error {
 	var result error // kept from read, which would call f again for a busy error
-	err := db.read(ctx, func(c *conn, _ *core.Tx) error {
-		var tx *core.Tx
+	err := db.read(ctx, func(_ *conn, tx *core.Tx) error {
 		result = f(func(use func(*core.Tx) error) error {
 			if db.open.Err() != nil {
 				return queue.ErrClosed
-			}
-			// Tables keep every record that they load, so start afresh if possible.
-			if tx == nil || !tx.Changed() {
-				t, err := db.openTables(c, nil)
-				if err != nil {
-					return err
-				}
-				tx = db.newTx(t)
 			}
 			return fromCore(use(tx))
 		})

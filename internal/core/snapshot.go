@@ -66,7 +66,11 @@ func (tx *Tx) finishRemovals(ctx context.Context) error {
 }
 
 func (t transfer) Check(ctx context.Context) error {
-	return t.runner.(Snapshotter).Snapshot(ctx, func(s Snapshot) error {
+	engine, ok := t.runner.(Snapshotter)
+	if !ok {
+		return nil
+	}
+	return engine.Snapshot(ctx, func(s Snapshot) error {
 		return s(func(tx *Tx) error {
 			return tx.View(func(tx *Tx) error {
 				marker, _ := get[string](tx, copyKey)

@@ -82,8 +82,8 @@ type Transfer interface {
 	// commit. It requires the marker, and may be repeated.
 	Drop(ctx context.Context, marker string, list []Skipped) error
 
-	// Check is Tx.Check for a store that has a marker. The engine must be a
-	// Snapshotter.
+	// Check is Tx.Check for a store that has a marker. It checks nothing if the
+	// engine is no Snapshotter.
 	Check(ctx context.Context) error
 }
 

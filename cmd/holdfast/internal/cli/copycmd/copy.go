@@ -122,10 +122,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 // openTarget selects the destination, and opens or creates it.
 func (c *command) openTarget(ctx context.Context) (queue.Store, error) {
 	c.Select(c.to)
-	target, err := storeurl.OpenOrCreate(ctx, c.to.Raw(), c.StoreOptions())
-	if errors.Is(err, holdfast.ErrInterruptedInit) {
-		target, err = c.Engine.Resume(ctx, c.Dir, c.Options())
-	}
+	target, err := openOrCreate(ctx, c.Session)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, clierr.With(err, clierr.Details{Advice: "create the parent directory first"})
 	}

@@ -59,7 +59,7 @@ func restore(ctx context.Context, sess *session.Session, from io.Reader, o trans
 	if _, err := backupstream.NewReader(io.TeeReader(from, &begin)); err != nil {
 		return &transfer.SourceError{Err: err}
 	}
-	target, err := openTarget(transfer.ForRestore(ctx), sess)
+	target, err := openOrCreate(transfer.ForRestore(ctx), sess)
 	if err != nil {
 		return sess.ExplainMissingParent(err)
 	}

@@ -30,9 +30,9 @@ func listSkipped(w io.Writer, skipped []transfer.Skipped) {
 	}
 }
 
-// openTarget opens or creates the selected store. It finishes a creation that
+// openOrCreate opens or creates the selected store. It finishes a creation that
 // an earlier run did not.
-func openTarget(ctx context.Context, sess *session.Session) (session.Store, error) {
+func openOrCreate(ctx context.Context, sess *session.Session) (session.Store, error) {
 	if !sess.IsFile() {
 		return storeurl.OpenOrCreate(ctx, sess.URL.Raw(), sess.StoreOptions())
 	}
