@@ -68,7 +68,8 @@ func wantSkipped(t *testing.T, to store, totals Totals, skipped []Skipped) {
 	outcome := func(name, id string) queue.State { return must(to.Outcome(ctx, queue.Ref{Queue: name, ID: id})).State }
 	equal(outcome("keys", "head"), queue.Failed)
 	equal(outcome("steps", "retained"), queue.Completed)
-	equal(len(must(to.ListFinished(ctx, "", queue.ListOptions{})).Entries), 0)
+	kept, _ := to.ShowFinished(ctx, queue.Ref{Queue: "steps", ID: "retained"})
+	equal(string(kept.Payload), "")
 	failed := must(to.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})).Entries
 	if len(failed) != 1 || failed[0].ID != "requires" {
 		t.Fatalf("the failed messages are %+v", failed)

@@ -234,7 +234,7 @@ func TestBackupRefusesDamagedStore(t *testing.T) {
 	s, dir := storetest.New(t, nil)
 	mustEnqueue(t, s, "mail", storetest.Smalls(40)...)
 	namespace := filepath.Join(dir, disk.NamespaceDir)
-	manifest, segment := disktest.Flush(t, namespace)
+	manifest, _ := disktest.Flush(t, namespace)
 	backup := func() error {
 		reader, err := holdfast.OpenReadOnly(t.Context(), dir, nil)
 		if err != nil {
@@ -243,14 +243,23 @@ func TestBackupRefusesDamagedStore(t *testing.T) {
 		defer reader.Close()
 		return second(transfer.Backup(t.Context(), reader, io.Discard, transfer.Options{SkipDamaged: true}))
 	}
-	for _, file := range []string{manifest, segment} {
-		flip := func(data []byte) []byte { data[3] ^= 1; return data }
-		disktest.Rewrite(t, filepath.Join(namespace, file), flip)
-		storetest.WantError(t, "backup", backup(), queue.ErrCorrupt, file)
-		disktest.Rewrite(t, filepath.Join(namespace, file), flip)
+	segments, err := filepath.Glob(filepath.Join(namespace, disk.ObjectsDir, "*", disk.IndexFile))
+	mustDo(t, err)
+	manifest = filepath.Join(namespace, manifest)
+	segments = slices.DeleteFunc(segments, func(file string) bool { return file == manifest })
+	flip := func(files []string) {
+		for _, file := range files {
+			disktest.Rewrite(t, file, func(data []byte) []byte { data[3] ^= 1; return data })
+		}
+	}
+	for _, files := range [][]string{{manifest}, segments} {
+		flip(files)
+		storetest.WantError(t, "backup", backup(), queue.ErrCorrupt, disk.IndexFile)
+		flip(files)
 	}
 	mustDo(t, storetest.LeaveDeadOwner(dir))
 	storetest.WantError(t, "backup", backup(), holdfast.ErrStaleLock, "")
+	mustDo(t, second(s.Recover(t.Context())))
 }
 
 func TestRestoreKeepsBackPressure(t *testing.T) {

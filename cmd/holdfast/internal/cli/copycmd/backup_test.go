@@ -97,8 +97,8 @@ func TestSkipDamaged(t *testing.T) {
 		if got := r.Run(args...); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "chat/m") || !strings.Contains(got.Err, "--skip-damaged") {
 			t.Errorf("%s: %+v", args[0], got)
 		}
-		if got := r.Must(append(args, "--skip-damaged")...); !strings.Contains(got, "skipped chat/m (pending)") {
-			t.Errorf("%s: %q", args[0], got)
+		if got := r.Run(append(args, "--skip-damaged")...); got.Code != 0 || !strings.Contains(got.Out, "skipped chat/m (pending)") {
+			t.Errorf("%s: %+v", args[0], got)
 		}
 	}
 }
