@@ -249,7 +249,10 @@ func TestBackupRefusesDamagedStore(t *testing.T) {
 	segments = slices.DeleteFunc(segments, func(file string) bool { return file == manifest })
 	flip := func(files []string) {
 		for _, file := range files {
-			disktest.Rewrite(t, file, func(data []byte) []byte { data[3] ^= 1; return data })
+			disktest.Rewrite(t, file, func(data []byte) []byte {
+				data[max(3, bytes.Index(data, []byte(`"gen"`))-3)] ^= 1 // in a message, if there is one
+				return data
+			})
 		}
 	}
 	for _, files := range [][]string{{manifest}, segments} {
