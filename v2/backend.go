@@ -20,13 +20,17 @@ type operations = core.Store
 // backend runs the state machine's operations through the commit pipeline.
 type backend struct{ *Store }
 
+// BorrowsPayloads implements core.Borrower: a commit moves every payload into an
+// object, and a failed one drops its records.
+func (backend) BorrowsPayloads() {}
+
 func (b backend) Run(ctx context.Context, op *core.Op) error {
 	if op.Kind == core.Read {
 		return b.read(ctx, func(v *view) error { return v.tx.View(op.Apply) })
 	}
-	c := &call{writes: true, kind: op.Kind, finishes: op.Acks, inline: op.Inline, uncertain: op.Uncertain, apply: func(v *view) error {
+	c := &call{writes: true, buffered: true, kind: op.Kind, finishes: op.Acks, inline: op.Inline, uncertain: op.Uncertain, apply: func(v *view) error {
 		v.reaps = v.reaps || op.Reaps
-		return v.tx.Update(op.Apply)
+		return v.tx.UpdateBuffered(op.Apply)
 	}}
 	for _, size := range op.Payloads {
 		c.bytes += int64(size)

@@ -19,6 +19,7 @@ type call struct {
 	apply func(*view) error
 
 	writes   bool      // it may change the state
+	buffered bool      // it changes the state only through tx.UpdateBuffered
 	recovers bool      // it is consent to recover a stale lock
 	finishes bool      // it acks a message, so the free-space floor does not apply
 	kind     core.Kind // decides what is refused when space runs out

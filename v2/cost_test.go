@@ -5,6 +5,8 @@ package holdfast_test
 import (
 	"bytes"
 	"fmt"
+	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -120,7 +122,7 @@ func TestAllocationsOfAMessage(t *testing.T) {
 	if testrun.RaceDetector() {
 		t.Skip("the race detector allocates too")
 	}
-	const most = 560
+	const most = 525
 	for _, pending := range []int{0, 200} {
 		t.Run(fmt.Sprint(pending, " pending"), func(t *testing.T) {
 			s, _ := storetest.New(t, nil)
@@ -142,5 +144,46 @@ func TestAllocationsOfAMessage(t *testing.T) {
 				t.Errorf("%.0f allocations a message, want at most %d", got, most)
 			}
 		})
+	}
+}
+
+// TestAllocationsOfABatch bounds what a message allocates when 64 callers share
+// each commit. Allocation and collection take about a fifth of its CPU time.
+func TestAllocationsOfABatch(t *testing.T) {
+	storetest.SkipUnderRace(t)
+	const callers, rounds = 64, 5
+	const mostObjects, mostBytes = 132, 15_500 // the simulated disk allocates about 7,000 of these bytes
+	ctx, d := t.Context(), storetest.NewDisk()
+	s, err := holdfast.Create(ctx, simDir, storetest.SimOptions(d.Process()))
+	mustDo(t, err)
+	defer s.Close()
+	m := queue.Message{Payload: bytes.Repeat([]byte("1"), 512)}
+	receipts := make(chan queue.Receipt, callers)
+	enqueue := func() error { return second(s.Enqueue(ctx, "mail", m)) }
+	claim := func() error {
+		c, err := s.Claim(ctx, "mail", queue.ClaimOptions{})
+		for _, d := range c.Deliveries {
+			receipts <- d.Receipt
+		}
+		return err
+	}
+	ack := func() error { return s.Ack(ctx, <-receipts) }
+	round := func() {
+		for _, call := range []func() error{enqueue, claim, ack} {
+			mustDo(t, storetest.InOneBatch(t, d, s, slices.Repeat([]func() error{call}, callers)...)...)
+		}
+	}
+	round()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range rounds {
+		round()
+	}
+	runtime.ReadMemStats(&after)
+	objects := (after.Mallocs - before.Mallocs) / (callers * rounds)
+	size := (after.TotalAlloc - before.TotalAlloc) / (callers * rounds)
+	t.Logf("%d allocations and %d bytes a message", objects, size)
+	if objects > mostObjects || size > mostBytes {
+		t.Errorf("want at most %d and %d", mostObjects, mostBytes)
 	}
 }

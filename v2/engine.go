@@ -16,6 +16,8 @@ import (
 type engine struct {
 	*Store
 	lock *disk.Lock // held from Lock to the end of Serve
+
+	readAhead [32 << 10]byte // for the PayloadReader of each batch
 }
 
 func (e *engine) Lock(exclusive, wait bool) (_ bool, err error) {
@@ -86,7 +88,7 @@ func (e *engine) commit(v *view, batch []*call) {
 			failAll(batch, err)
 			return
 		}
-		reader := &disk.PayloadReader{Objects: v.handles.Objects}
+		reader := &disk.PayloadReader{Objects: v.handles.Objects, Buffer: e.readAhead[:]}
 		e.begin(v, commit, now, reader)
 		v.tx.Dead = byHolderName(holders.Dead)
 		v.tx.Alive = byHolderName(holders.Alive)
@@ -121,6 +123,9 @@ func (e *engine) commit(v *view, batch []*call) {
 func (e *engine) apply(v *view, batch []*call) (kind core.Kind) {
 	checkFloor := sync.OnceValue(func() error { return e.session.CheckFreeSpace(v.handles) })
 	for _, c := range batch {
+		if !c.buffered { // it may use v.next.Tree directly
+			v.tx.Flush()
+		}
 		switch {
 		case c.writes && !v.confirmed:
 			c.err = &StaleLockError{Owner: *v.owner}
@@ -133,6 +138,7 @@ func (e *engine) apply(v *view, batch []*call) (kind core.Kind) {
 			}
 		}
 	}
+	v.tx.Flush()
 	return kind
 }
 

@@ -118,7 +118,7 @@ func (q *queueTx) dropChild(name string, marker FlowNote) {
 		q.cancelNextChild(name, marker)
 		return
 	}
-	children := q.names(noteTable, childPrefix+marker.Generation+":", 1)
+	children := q.names(noteTable, childPrefix+marker.Generation+":", "", 1)
 	if children == nil {
 		q.deleteNote(name)
 		return

@@ -154,6 +154,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	m.DelayedAt = 0
 	m.Returned = ""
 	m.Lease = tx.newLease(o)
+	m.State = queue.Processing // spares putSlot a copy
 	q.Counters.Claimed++
 	q.Window = q.Settings.queueLimit().counted(q.Window, tx.Now.Millis())
 	if q.pausedUntil() == 0 { // otherwise setting the clock back would revive it

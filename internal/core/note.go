@@ -223,10 +223,11 @@ func (q *queueTx) expiryKey(name string, n Note) string {
 	return timeKey(expiryIndex, n.expiry(), q.name, name)
 }
 
-// names returns the first limit names in the queue's part of a table.
-func (q *queueTx) names(table, start string, limit int) (names []string) {
+// names returns the first limit names in the queue's part of a table that have
+// the prefix within and do not sort before from. Both may be empty.
+func (q *queueTx) names(table, within, from string, limit int) (names []string) {
 	p := prefix(table, q.name)
-	for key := range q.tx.scan(p+start, end(p+start)) {
+	for key := range q.tx.scan(p+max(within, from), end(p+within)) {
 		if len(names) == limit {
 			break
 		}

@@ -124,7 +124,7 @@ func (tx *Tx) listPeriodic(queueName string) (list []listedPeriodic) {
 		return nil
 	}
 	q.catchUp(0)
-	for _, name := range q.names(periodicTable, "", rules.MaxPeriodic) {
+	for _, name := range q.names(periodicTable, "", "", rules.MaxPeriodic) {
 		p, _ := q.periodic(name)
 		var last queue.Outcome
 		if p.LastID != "" {

@@ -102,21 +102,21 @@ func (q *queueTx) continueRemoval() (done bool) {
 	if q.Removal == deleteQueue && q.Extended {
 		// Finish the cancellations of flows before their markers are deleted.
 		for ; budget > 0; budget-- {
-			markers := q.names(noteTable, flowPrefix, 1)
+			markers := q.names(noteTable, flowPrefix, "", 1)
 			if markers == nil {
 				break
 			}
 			q.dropChild(markers[0], storedNote[FlowNote](q, markers[0]))
 		}
-		for _, name := range q.namesFrom(groupTable, "", budget) {
+		for _, name := range q.names(groupTable, "", "", budget) {
 			q.writeGroup(name, Group{})
 			budget--
 		}
-		for _, name := range q.names(periodicTable, "", budget) {
+		for _, name := range q.names(periodicTable, "", "", budget) {
 			q.putPeriodic(name, Periodic{})
 			budget--
 		}
-		for _, name := range q.names(noteTable, "", budget) {
+		for _, name := range q.names(noteTable, "", "", budget) {
 			q.deleteNote(name)
 			budget--
 		}

@@ -13,8 +13,11 @@ type queueTx struct {
 	Queue
 	tx      *Tx
 	name    string
-	stored  any // the Queue as it was read; nil if there was none
+	stored  any // the Queue in the tables; nil if there is none
 	deleted bool
+
+	// unwritten is the result of the last operation, if that is newer than stored.
+	unwritten *Queue
 
 	foundHeld int // groups that the present claim has taken out of turnIndex
 }
@@ -25,6 +28,9 @@ func (tx *Tx) queue(name string) *queueTx {
 	if q := tx.queues[name]; q != nil {
 		return q
 	}
+	if q := tx.buffered[name]; q != nil {
+		return tx.track(name, q.stored)
+	}
 	stored, err := tx.Tables.Get(queueTable + " " + name)
 	abortIf(err)
 	return tx.track(name, stored)
@@ -34,8 +40,14 @@ func (tx *Tx) track(name string, stored any) *queueTx {
 	if q := tx.queues[name]; q != nil {
 		return q
 	}
-	q := &queueTx{tx: tx, name: name, stored: stored}
-	q.Queue, _ = stored.(Queue)
+	q := tx.buffered[name]
+	if q == nil {
+		q = &queueTx{tx: tx, name: name, stored: stored}
+	}
+	// A buffered queue may hold the changes of an operation that has failed.
+	q.Queue = q.saved()
+	q.deleted = false
+	q.foundHeld = 0
 	if tx.queues == nil {
 		tx.queues = map[string]*queueTx{}
 	}
@@ -69,8 +81,19 @@ func (tx *Tx) writable(name string) *queueTx {
 	return q
 }
 
-func (q *queueTx) save() {
-	before, _ := q.stored.(Queue)
+// saved returns the record as it was before the present operation.
+func (q *queueTx) saved() Queue {
+	if q.unwritten != nil {
+		return *q.unwritten
+	}
+	record, _ := q.stored.(Queue)
+	return record
+}
+
+// save ends an operation. Creating or deleting a queue is never buffered, so a
+// scan of queueTable finds the right names.
+func (q *queueTx) save(buffer bool) {
+	before := q.saved()
 	claimed := q.Counters.Claimed != before.Counters.Claimed
 	resumed := before.Paused && !q.Paused || before.Pause.Until != 0 && q.Pause.Until == 0 && !q.Paused
 	if claimed || resumed || before.Counts.claimable() == 0 && q.Counts.claimable() > 0 {
@@ -78,10 +101,24 @@ func (q *queueTx) save() {
 	}
 	switch {
 	case q.deleted && q.stored != nil:
-		q.tx.write(queueTable+" "+q.name, q.stored, nil)
-	case !q.deleted && q.Queue != before:
-		q.tx.write(queueTable+" "+q.name, q.stored, q.Queue)
+		q.write(nil)
+		delete(q.tx.buffered, q.name)
+	case q.deleted || q.Queue == before:
+	case q.unwritten != nil:
+		*q.unwritten = q.Queue
+	case q.tx.buffered[q.name] != nil:
+		q.unwritten = new(q.Queue)
+	default:
+		q.write(q.Queue)
+		if buffer {
+			q.tx.buffered[q.name] = q
+		}
 	}
+}
+
+func (q *queueTx) write(record any) {
+	q.tx.write(queueTable+" "+q.name, q.stored, record)
+	q.stored = record
 }
 
 func (q *queueTx) slot(id string) Slot {
@@ -167,14 +204,15 @@ func (q *queueTx) writeSlot(id string, old, s Slot) {
 	set(q.tx, prefix(slotTable, q.name)+id, old, s)
 	before := indexKeys(make([]string, 0, 8), q.name, old)
 	now := indexKeys(make([]string, 0, 8), q.name, s)
+	value := any(id) // allocated once
 	for _, key := range before {
 		if !slices.Contains(now, key) {
-			q.tx.write(key, id, nil)
+			q.tx.write(key, value, nil)
 		}
 	}
 	for _, key := range now {
 		if !slices.Contains(before, key) {
-			q.tx.write(key, nil, id)
+			q.tx.write(key, nil, value)
 		}
 	}
 	for m := range old.messages {

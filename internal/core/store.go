@@ -24,6 +24,12 @@ type Backend interface {
 	Await(ctx context.Context, check func(*Tx) (done bool, next int64)) error
 }
 
+// A Borrower is a Runner that keeps no reference to a payload once Run has
+// returned. A Client passes it the caller's bytes instead of a copy.
+type Borrower interface {
+	BorrowsPayloads()
+}
+
 // Op is one atomic operation.
 type Op struct {
 	Apply    func(*Tx) error

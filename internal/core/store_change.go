@@ -167,6 +167,9 @@ func (s *Client) preparePayload(op *Op, payload []byte) ([]byte, error) {
 		return nil, err
 	}
 	op.Payloads = append(op.Payloads, len(payload))
+	if _, ok := s.runner.(Borrower); ok {
+		return payload, nil
+	}
 	return bytes.Clone(payload), nil
 }
 

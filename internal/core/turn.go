@@ -154,7 +154,7 @@ func (q *queueTx) reviewGroups(limit int) (done bool) {
 	if q.Groups.Review == "" {
 		return true
 	}
-	names := q.namesFrom(groupTable, q.Groups.Review, limit+1)
+	names := q.names(groupTable, "", q.Groups.Review, limit+1)
 	q.Groups.Review = ""
 	if len(names) > limit {
 		q.Groups.Review = names[limit]
@@ -164,18 +164,6 @@ func (q *queueTx) reviewGroups(limit int) (done bool) {
 		q.putGroup(name, q.group(name))
 	}
 	return q.Groups.Review == ""
-}
-
-// namesFrom returns limit names in the queue's part of a table, starting at from.
-func (q *queueTx) namesFrom(table, from string, limit int) (names []string) {
-	p := prefix(table, q.name)
-	for key := range q.tx.scan(p+from, end(p)) {
-		if len(names) == limit {
-			break
-		}
-		names = append(names, key[len(p):])
-	}
-	return names
 }
 
 // finishReview runs the remaining steps of a queue's review.

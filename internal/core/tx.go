@@ -79,6 +79,8 @@ type Tx struct {
 	damaged     int         // messages failed for a damaged payload so far
 	notCopying  bool        // the store is known to have no copy marker
 
+	buffered map[string]*queueTx // queues that UpdateBuffered has changed since Flush
+
 	// Reset for each operation.
 	queues      map[string]*queueTx
 	promoted    int
@@ -110,6 +112,32 @@ func (tx *Tx) Revision() uint64 {
 // Update calls f, and rolls back its changes if it fails. The methods of Tx that
 // use the tables may be called only inside Update or View.
 func (tx *Tx) Update(f func(*Tx) error) error {
+	tx.Flush()
+	return tx.update(f, false)
+}
+
+// UpdateBuffered is like Update, for a batch of operations. Nearly all of them
+// change the record of their queue, so it writes only the first change to each
+// queue and leaves the others to Flush. The engine must call Flush before it
+// commits or reads Tables itself.
+func (tx *Tx) UpdateBuffered(f func(*Tx) error) error {
+	if tx.buffered == nil {
+		tx.buffered = map[string]*queueTx{}
+	}
+	return tx.update(f, true)
+}
+
+// Flush writes the queue records that UpdateBuffered has kept in memory.
+func (tx *Tx) Flush() {
+	for _, q := range tx.buffered {
+		if q.unwritten != nil {
+			q.write(*q.unwritten)
+		}
+	}
+	clear(tx.buffered)
+}
+
+func (tx *Tx) update(f func(*Tx) error, buffer bool) error {
 	mark := tx.writes
 	clear(tx.queues)
 	tx.promoted = 0
@@ -123,7 +151,7 @@ func (tx *Tx) Update(f func(*Tx) error) error {
 		return err
 	}
 	for _, q := range tx.queues {
-		q.save()
+		q.save(buffer)
 	}
 	return nil
 }
@@ -131,8 +159,9 @@ func (tx *Tx) Update(f func(*Tx) error) error {
 // View calls f and always rolls back. A read may promote scheduled messages to
 // see their current state.
 func (tx *Tx) View(f func(*Tx) error) error {
+	tx.Flush()
 	defer tx.rollback(tx.writes)
-	return tx.Update(f)
+	return tx.update(f, false)
 }
 
 func (tx *Tx) rollback(mark int) {

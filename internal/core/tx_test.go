@@ -1,6 +1,7 @@
 package core
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -61,4 +62,47 @@ func TestRefusalKeepsEarlierOperationsOfTheTransaction(t *testing.T) {
 		}), result)
 	}
 	f.equal(f.counts(), Counts{Ready: 1, Blocked: 1})
+}
+
+// The same random operations leave the same records with and without buffering.
+func TestUpdateBufferedEqualsUpdate(t *testing.T) {
+	run := func(seed uint64, update func(*Tx, func(*Tx) error) error) (f *fixture, seen []Queue) {
+		f = newFixture(t)
+		tx := f.tx
+		random := rand.New(rand.NewPCG(seed, 0))
+		for i := range 100 {
+			name := []string{"q", "r"}[random.IntN(2)]
+			kind := random.IntN(8)
+			result := []error{nil, nil, nil, errInjected}[random.IntN(4)]
+			op := func(tx *Tx) error {
+				switch kind {
+				case 0:
+					tx.writable(name).Removal = deleteQueue
+					tx.queue(name).continueRemoval()
+				case 1:
+					for _, q := range tx.selectQueues(nil) {
+						seen = append(seen, q.Queue)
+					}
+				case 2, 3:
+					tx.claim(name, queue.ClaimOptions{Max: 1})
+				default:
+					must(tx.enqueue(name, message(i, "", 0), Meta{}))
+				}
+				return result
+			}
+			if random.IntN(20) == 0 {
+				f.is(tx.View(op), result)
+			} else {
+				f.is(update(&tx, op), result)
+			}
+		}
+		tx.Flush()
+		return f, seen
+	}
+	for seed := range uint64(20) {
+		direct, want := run(seed, (*Tx).Update)
+		buffered, got := run(seed, (*Tx).UpdateBuffered)
+		buffered.equal(got, want)
+		buffered.equal(buffered.records(), direct.records())
+	}
 }

@@ -175,6 +175,8 @@ func (b *Batcher[C]) take(exclusive bool) (batch []*request[C], calls []C) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.locking = false
+	batch = make([]*request[C], 0, min(len(b.waiting), MaxCalls))
+	calls = make([]C, 0, cap(batch))
 	var total Cost
 	b.waiting = slices.DeleteFunc(b.waiting, func(r *request[C]) bool {
 		if r.Exclusive && !exclusive {

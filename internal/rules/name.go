@@ -114,6 +114,9 @@ func NameByte(c byte) bool {
 // COM0-9 and LPT0-9, in any case and with any extension.
 func isDevice(s string) bool {
 	base, _, _ := strings.Cut(s, ".")
+	if len(base) > len("COM1") {
+		return false
+	}
 	base = strings.ToUpper(base)
 	switch base {
 	case "CON", "PRN", "AUX", "NUL":

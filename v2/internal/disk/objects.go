@@ -3,6 +3,7 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,14 @@ type PayloadReader struct {
 	Objects fsguard.Dir
 	Name    Token
 	File    fsguard.File
+
+	// Buffer, if not nil, lets one read fetch several small payloads that follow
+	// each other in an object. Each is still verified when it is returned.
+	Buffer []byte
+
+	next    int64  // offset of the payload after the last one read; 0 if none was
+	ahead   []byte // the part of Buffer that holds bytes of File
+	aheadAt int64  // their offset
 }
 
 // Read returns a payload. A non-empty damage says why it can never be
@@ -26,7 +35,7 @@ func (p *PayloadReader) Read(r *Ref) (payload []byte, damage string, err error) 
 	if damage, err := p.Open(r.Object); damage != "" || err != nil {
 		return nil, damage, err
 	}
-	payload, err = ReadRange(p.File, r.Offset, r.Size)
+	payload, err = p.readRange(r.Offset, r.Size)
 	switch {
 	case errors.Is(err, io.EOF):
 		return nil, fmt.Sprintf("its object ends after %d of %d bytes", len(payload), r.Size), nil
@@ -37,6 +46,26 @@ func (p *PayloadReader) Read(r *Ref) (payload []byte, damage string, err error) 
 		return nil, fmt.Sprintf("its checksum is %08x, not %08x", sum, r.Sum), nil
 	}
 	return payload, "", nil
+}
+
+// readRange reads a range of the open object, through Buffer if it can.
+func (p *PayloadReader) readRange(offset, size int64) ([]byte, error) {
+	sequential := p.next != 0 && offset == p.next
+	p.next = offset + size + 1 // after the separator
+	if sequential && !p.hasRead(offset, size) && 4*size <= int64(len(p.Buffer)) {
+		// An error may concern only later payloads. If not, ReadRange meets it again.
+		n, _ := p.File.ReadAt(p.Buffer, offset)
+		p.ahead = p.Buffer[:n]
+		p.aheadAt = offset
+	}
+	if p.hasRead(offset, size) {
+		return bytes.Clone(p.ahead[offset-p.aheadAt:][:size]), nil
+	}
+	return ReadRange(p.File, offset, size)
+}
+
+func (p *PayloadReader) hasRead(offset, size int64) bool {
+	return p.aheadAt <= offset && offset+size <= p.aheadAt+int64(len(p.ahead))
 }
 
 // Open opens an object, unless it is open.
@@ -67,6 +96,8 @@ func (p *PayloadReader) Close() {
 		_ = p.File.Close() // only read from
 		p.File = nil
 	}
+	p.next = 0
+	p.ahead = nil
 }
 
 // ReadRange reads size bytes at off. It grows its buffer as data arrives, so a

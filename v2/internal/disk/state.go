@@ -26,7 +26,10 @@ type State struct {
 	Tree       *index.Tree // the records of package core
 }
 
-var _ core.Undoer = (*index.Tree)(nil)
+var (
+	_ core.Undoer    = (*index.Tree)(nil)
+	_ index.Appender = core.Slot{}
+)
 
 // Outcome records which commit a recovery found on disk, so that Resolve can
 // report later whether an uncertain commit happened.

@@ -118,22 +118,41 @@ func (t *Tree) Set(key string, value any, exists bool) {
 	if key == "" || !utf8.ValidString(key) {
 		panic(fmt.Sprintf("invalid index key %q", key))
 	}
-	b := &buffered{entry{key: key}, value, t.commits + 1}
-	if value != nil {
-		b.delta++
-		t.gaps.insert(key)
-	}
+	delta := 0
 	if exists {
-		b.delta--
+		delta--
 	}
+	var old *buffered
+	if value == nil {
+		old = t.delete(key, delta)
+	} else {
+		old = t.put(key, value, delta+1)
+	}
+	t.undo = append(t.undo, undoEntry{key, old})
+}
+
+// put buffers a value and returns the entry that it replaces, or nil.
+func (t *Tree) put(key string, value any, delta int) *buffered {
+	b := &buffered{entry{key: key, delta: delta}, value, t.commits + 1}
 	old, ok := t.buffer.Set(key, b)
 	if ok {
 		b.delta += old.delta
 	}
-	if value == nil && b.delta == 0 {
-		t.buffer.Delete(key)
+	t.gaps.insert(key)
+	return old
+}
+
+// delete is like put for a tombstone. Most keys never reach a segment, and need
+// none.
+func (t *Tree) delete(key string, delta int) *buffered {
+	old, ok := t.buffer.Delete(key)
+	if ok {
+		delta += old.delta
 	}
-	t.undo = append(t.undo, undoEntry{key, old})
+	if delta != 0 {
+		t.buffer.Set(key, &buffered{entry{key: key, delta: delta}, nil, t.commits + 1})
+	}
+	return old
 }
 
 // Undo reverts the last n calls of Set and leaves nothing of them in the write
@@ -248,15 +267,23 @@ func (t *Tree) encode(minAge int) (size, old int, err error) {
 	return size, old, err
 }
 
+// An Appender is a value that can encode itself faster than json.Marshal does.
+type Appender interface {
+	AppendJSON(text []byte) ([]byte, error)
+}
+
 // encodeValue returns value as JSON, using buf as scratch space.
 func encodeValue(buf *bytes.Buffer, value any) (string, error) {
 	buf.Reset()
-	buf.Grow(512)
+	buf.Grow(1024)
 	switch value := value.(type) { // most records need no reflection
 	case nil:
 		return tombstone, nil
 	case string:
 		text, err := jsontext.AppendQuote(buf.AvailableBuffer(), value)
+		return string(text), err
+	case Appender:
+		text, err := value.AppendJSON(buf.AvailableBuffer())
 		return string(text), err
 	}
 	err := json.MarshalWrite(buf, value)

@@ -13,7 +13,8 @@ import (
 
 // WaitFor blocks until n calls are queued.
 func WaitFor(s *holdfast.Store, n int) {
-	Until(func() bool { return Inside(s).Batcher.State().Waiting >= n })
+	batcher := Inside(s).Batcher
+	Until(func() bool { return batcher.State().Waiting >= n })
 }
 
 // InOneBatch runs calls in one batch, in order, by holding the lock until all
