@@ -57,7 +57,7 @@ func (e *encoder) message(m *Message) {
 
 func (e *encoder) payload(p *Payload) {
 	e.raw(`"payload":{`)
-	e.string(`"object":`, p.Object)
+	e.optionalString(`"object":`, p.Object)
 	e.optionalInt(`"offset":`, p.Offset)
 	e.int(`"size":`, p.Size)
 	e.uint(`"sum":`, uint64(p.Sum))
