@@ -3,7 +3,7 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence termux weight cross interop bench backlogs demo module release man api
+.PHONY: help check test race fuzz evidence termux weight cross interop bench backlogs demo module release man api golden
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9-]+:.*## / { printf "  make %-25s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -113,6 +113,13 @@ release: ## build reproducible binaries and SHA256SUMS into dist/
 man: ## write the manual pages into dist/man
 	mkdir -p dist/man
 	$(GO) run ./cmd/holdfast tree | $(GO) -C internal/tools/mandoc run . -date $$(date -u +%Y-%m-%d) $(CURDIR)/dist/man
+
+golden: ## write the golden stores of VERSION, unless that has been tagged (needs a Redis or Valkey server)
+	@test -n "$(VERSION)" || { echo "give the next release, as in: make golden VERSION=0.1.0"; exit 2; }
+	@tag=$$(git tag --list "v$(VERSION)") && test -z "$$tag" || { echo "the stores of a release must not change"; exit 1; }
+	rm -rf "testdata/golden/$(VERSION)"
+	HOLDFAST_REQUIRE_ALL=1 $(GO) test ./v2/internal/suite/golden -run TestWriteRelease -release "$(VERSION)"
+	$(GO) test ./v2/internal/suite/golden -count=1
 
 api: ## update api/ after an intended API change
 	$(GO) test ./internal/tools/api -update

@@ -397,3 +397,19 @@ func TestPublicVerify(t *testing.T) {
 		t.Errorf("got %v, want ErrCorrupt that names the file", err)
 	}
 }
+
+// withNotes gives a queue settings, a periodic message, outcomes, a unique key
+// and a flow whose child b is still pending.
+func withNotes(t testing.TB, s *holdfast.Store, name string) {
+	ctx := t.Context()
+	mustDo(t, s.Configure(ctx, name, storetest.EverySetting), second(s.SetPeriodic(ctx, storetest.EveryMinute(name))),
+		second(s.EnqueueFlow(ctx, storetest.FlowTo(name))), second(s.Enqueue(ctx, name, storetest.WithEveryOption)))
+	for _, d := range mustClaim(t, s, name, queue.ClaimOptions{Max: 2, WithoutHolder: true}) {
+		mustDo(t, s.AckWithResult(ctx, d.Receipt, []byte(`{"sent":true}`)))
+	}
+	again := storetest.WithEveryOption
+	again.Unique = "another"
+	mustEnqueue(t, s, name, again)
+	mustDo(t, second(s.Cancel(ctx, queue.Ref{Queue: name, ID: again.ID})))
+	mustEnqueue(t, s, name, again)
+}

@@ -182,6 +182,11 @@ func TestUpgradedWhileOpen(t *testing.T) {
 		storetest.WantError(t, name, err, queue.ErrVersion, "later release")
 	}
 	storetest.Unchanged(t, filepath.Dir(dir), before)
+
+	mustDo(t, storetest.LeaveDeadOwner(dir))
+	before = storetest.TreeOf(t, filepath.Dir(dir))
+	storetest.WantError(t, "Recover after a crash", second(filestore.Of(s).Recover(ctx)), queue.ErrVersion, "later release")
+	storetest.Unchanged(t, filepath.Dir(dir), before)
 }
 
 // Any change to state.json invalidates the cached state.

@@ -22,6 +22,7 @@ type database struct {
 	pool     *sql.DB
 	options  Options
 	schema   tables.Schema
+	clock    func() bootclock.Reading
 	path, id string
 	file     fs.FileInfo
 	log      writeAheadLog
@@ -63,7 +64,7 @@ func (db *database) now() core.Instant {
 	if db.options.Now != nil {
 		return core.Instant{Wall: db.options.Now()}
 	}
-	return core.Instant(bootclock.Read())
+	return core.Instant(db.clock())
 }
 
 // openTables reads the header in c's transaction. cached may be nil.

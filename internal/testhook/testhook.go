@@ -1,16 +1,19 @@
 // Package testhook lets tests in other packages replace the clock or the random
 // source of code that has no public option for it. The replacements travel in
-// the context that opens a Redis store or runs a worker.
+// the context that opens a SQLite or Redis store or runs a worker.
 package testhook
 
 import (
 	"context"
 	"time"
+
+	"example.com/holdfast/internal/bootclock"
 )
 
 type (
-	clockKey struct{}
-	drawKey  struct{}
+	clockKey     struct{}
+	bootClockKey struct{}
+	drawKey      struct{}
 )
 
 // WithClock returns a context that replaces the wall clock with now.
@@ -22,6 +25,19 @@ func WithClock(ctx context.Context, now func() time.Time) context.Context {
 func Clock(ctx context.Context) func() time.Time {
 	now, _ := ctx.Value(clockKey{}).(func() time.Time)
 	return now
+}
+
+// WithBootClock returns a context that replaces both clocks of a SQLite store.
+func WithBootClock(ctx context.Context, read func() bootclock.Reading) context.Context {
+	return context.WithValue(ctx, bootClockKey{}, read)
+}
+
+// BootClock returns the function given to WithBootClock, or bootclock.Read.
+func BootClock(ctx context.Context) func() bootclock.Reading {
+	if read, ok := ctx.Value(bootClockKey{}).(func() bootclock.Reading); ok {
+		return read
+	}
+	return bootclock.Read
 }
 
 // A DrawFunc returns a random duration from 0 to most. It must be safe for

@@ -57,7 +57,7 @@ func checkStateDecoder(decode func([]byte, *index.Reader) (*disk.State, error), 
 
 func FuzzStoreFiles(f *testing.F) {
 	files := disktest.ExampleFiles(f, "../../..")
-	busy, err := os.ReadFile(filepath.Join("../../testdata/golden/busy", disk.NamespaceDir, disk.StateFile))
+	busy, err := os.ReadFile(filepath.Join("../../../testdata/golden/0.1.0/file", disk.NamespaceDir, disk.StateFile))
 	disktest.Must(f, err)
 	f.Add(busy)
 	f.Add(files[disk.StateFile])
