@@ -2,7 +2,9 @@ package transfer
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"example.com/holdfast/internal/core"
@@ -107,7 +109,11 @@ func Salvage(ctx context.Context, from Damaged, to queue.Store, lostAndFound str
 	if err != nil {
 		return SalvageReport{}, err
 	}
-	if _, err := load(ctx, salvageSource{from, result.Records, o.withDefaults().pageSize}, dst, o); err != nil {
+	_, err = load(ctx, salvageSource{from, result.Records, o.withDefaults().pageSize}, dst, o)
+	if errors.Is(err, ErrInUse) { // the file is out of date, and would be in the way of the next run
+		err = errors.Join(err, os.Remove(lostAndFound))
+	}
+	if err != nil {
 		return SalvageReport{}, err
 	}
 	return newSalvageReport(result.Counts, lost, remains.Damage), nil

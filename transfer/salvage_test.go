@@ -260,4 +260,6 @@ func TestSalvageRefusals(t *testing.T) {
 	inUse := interrupting{openDamaged(t, from), func() error { return errOf(from.Enqueue(ctx, "new", queue.Message{Payload: []byte("1")})) }}
 	wantError(t, errOf(Salvage(ctx, inUse, to, filepath.Join(dir, "lost"), Options{})), ErrInUse)
 	wantClosed(t, to)
+	check(from.Ack(ctx, must(from.Claim(ctx, "new", queue.ClaimOptions{})).Deliveries[0].Receipt))
+	check(try(to, "lost"))
 }

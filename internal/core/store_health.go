@@ -128,7 +128,9 @@ func (r *Report) AddError(ctx context.Context, err error) error {
 	case errors.Is(err, queue.ErrUnavailable):
 		remedy = "check that the server is running and can be reached"
 	case errors.Is(err, ErrCopying):
-		remedy = "wait for holdfast copy, or run it again"
+		remedy = "wait for the command that fills it, or run that again"
+	case errors.Is(err, queue.ErrCorrupt):
+		remedy = "stop all programs and move what is intact into a new store with holdfast salvage"
 	case errors.Is(err, queue.ErrReplaced):
 		remedy = "check that the store is in its place, then restart this program"
 	case errors.Is(err, queue.ErrDenied), errors.Is(err, queue.ErrUnsafe):

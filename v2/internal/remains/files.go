@@ -19,7 +19,7 @@ const sectorBytes = 4096
 // isDamage reports whether err shows that the data is gone. Other errors, such as a
 // missing permission, say nothing about it.
 func isDamage(err error) bool {
-	return disk.IsAny(err, fs.ErrNotExist, fsguard.ErrSymlink, fsguard.ErrNotPlain, syscall.EIO, syscall.EBADMSG)
+	return disk.IsAny(err, fs.ErrNotExist, fsguard.ErrSymlink, fsguard.ErrNotPlain, syscall.EIO, syscall.EBADMSG, errBadMetadata)
 }
 
 // readFile returns the content of a file, with zeros for sectors that cannot be

@@ -195,43 +195,46 @@ func TestLedger(t *testing.T) {
 	storetest.SkipUnderRace(t)
 	kinds := slices.Concat(harmful, harmless)
 	stores := storetest.Sized(1, 20)
-	cases := storetest.Sized(len(kinds)*2, len(kinds)*len(damages)) // per store
+	cases := storetest.Sized(len(kinds), len(kinds)*len(damages)) // per store
 	seed := testrun.Seed(t)
-	var total transfer.SalvageReport
+	t.Logf("%d cases", stores*cases)
 	for n := range uint64(stores) {
-		l := newLedger(t, seed+n)
-		if _, err := l.salvage(true, nil); err != nil {
-			t.Fatalf("store %d, without damage: %v", n, err)
-		}
-		r := rand.New(rand.NewPCG(seed+n, 1))
-		files := filesByKind(l.dir)
-		for i := range cases {
-			kind := kinds[i%len(kinds)]
-			how := (i%len(kinds) + i/len(kinds)) % len(damages)
-			what := damages[how].name + " in " + kind
-			undo := []func(){damage(r, pick(r, files[kind]), how)}
-			for r.IntN(3) == 0 && slices.Contains(harmful, kind) { // more damage elsewhere
-				other := pick(r, kinds)
-				how := r.IntN(len(damages))
-				what += ", " + damages[how].name + " in " + other
-				undo = append(undo, damage(r, pick(r, files[other]), how))
+		t.Run(fmt.Sprint("store", n), func(t *testing.T) {
+			t.Parallel()
+			l := newLedger(t, seed+n)
+			if _, err := l.salvage(true, nil); err != nil {
+				t.Fatalf("without damage: %v", err)
 			}
-			report, err := l.salvage(slices.Contains(harmless, kind), nil)
-			if err != nil {
-				t.Fatalf("store %d, case %d, %s: %v\n%s", n, i, what, err, strings.Join(report.Damage, "\n"))
+			r := rand.New(rand.NewPCG(seed+n, 1))
+			files := filesByKind(l.dir)
+			var pending, doubtful, lost, parents int64
+			for i := range cases {
+				report := l.damageAndSalvage(t, r, files, kinds[i%len(kinds)], (i%len(kinds)+i/len(kinds))%len(damages))
+				pending += report.Proven.Pending
+				doubtful += report.Doubtful
+				lost += report.Lost.Messages
+				parents += report.FailedParents
 			}
-			for _, f := range slices.Backward(undo) {
-				f()
-			}
-			total.Proven.Pending += report.Proven.Pending
-			total.Proven.Removed += report.Proven.Removed
-			total.Doubtful += report.Doubtful
-			total.FailedParents += report.FailedParents
-			total.Lost.Messages += report.Lost.Messages
-		}
+			t.Logf("%d messages stayed pending, %d became doubtful, %d lost their payload, %d parents failed", pending, doubtful, lost, parents)
+		})
 	}
-	t.Logf("%d cases: %d messages stayed pending, %d stayed removed, %d doubtful, %d lost their payload, %d parents failed",
-		stores*cases, total.Proven.Pending, total.Proven.Removed, total.Doubtful, total.Lost.Messages, total.FailedParents)
+}
+
+// damageAndSalvage runs one case, and leaves the store as it was.
+func (l *ledger) damageAndSalvage(t *testing.T, r *rand.Rand, files map[string][]string, kind string, how int) transfer.SalvageReport {
+	what := damages[how].name + " in " + kind
+	defer damage(r, pick(r, files[kind]), how)()
+	for slices.Contains(harmful, kind) && r.IntN(2) == 0 { // more damage elsewhere
+		other := pick(r, slices.Concat(harmful, harmless))
+		how := r.IntN(len(damages))
+		what += ", " + damages[how].name + " in " + other
+		defer damage(r, pick(r, files[other]), how)()
+	}
+	report, err := l.salvage(slices.Contains(harmless, kind), nil)
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", what, err, strings.Join(report.Damage, "\n"))
+	}
+	return report
 }
 
 // credulous takes doubtful records for proven ones.

@@ -69,18 +69,16 @@ func newLedger(t *testing.T, seed uint64) *ledger {
 	for _, name := range []string{"cleared", "deleted"} {
 		w.enqueue(name)
 	}
-	w.run(50)
+	w.run(60)
 	oldState := storetest.StateTextOf(t, dir)
-	if seed%2 == 0 {
-		must(w.store.CollectGarbage(ctx))
-	}
+	must(w.store.CollectGarbage(ctx)) // the later steps leave enough garbage
 
 	check(w.store.Close())
 	w.beginRemoval(t, dir, "cleared", "pending")
 	w.beginRemoval(t, dir, "deleted", "queue")
 	w.store = must(holdfast.Open(ctx, dir, o))
 	defer w.store.Close()
-	w.run(25)
+	w.run(12)
 	root := w.enqueueFlow()
 	must(w.store.Update(ctx, queue.CancelChange{Ref: root.ref})) // unlike Cancel, it leaves the descendants to a sweep
 	root.ended = true
