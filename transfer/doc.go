@@ -7,5 +7,5 @@
 // records have been read back and compared. Meanwhile its methods return
 // queue.ErrNeedsOperator, so an interrupted transfer is never mistaken for a
 // complete store. One page of records is in memory at a time, and the names of
-// skipped messages.
+// skipped messages. Only [Salvage], which reads a damaged store, holds all records.
 package transfer

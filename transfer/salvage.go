@@ -12,11 +12,6 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Damaged is a store that is open for [Salvage]. The OpenDamaged function of package
-// storeurl or of an engine returns one. It serves one call, and must then be closed.
-// Its other methods are not for applications.
-type Damaged = salvage.Source
-
 // ErrInUse is returned when another program uses or changes the source of a
 // salvage. Stop it and try again.
 var ErrInUse = salvage.ErrInUse
@@ -79,7 +74,11 @@ type SalvagedQueue struct {
 //
 // Unlike the other transfers, Salvage holds all records in memory, without their
 // payloads.
-func Salvage(ctx context.Context, from Damaged, to queue.Store, lostAndFound string, o Options) (SalvageReport, error) {
+func Salvage(ctx context.Context, from queue.DamagedStore, to queue.Store, lostAndFound string, o Options) (SalvageReport, error) {
+	src, ok := from.(salvage.Source)
+	if !ok {
+		return SalvageReport{}, &queue.FieldError{Field: "from", Reason: fmt.Sprintf("is a %T; open the store with OpenDamaged", from), Err: queue.ErrInvalid}
+	}
 	if lostAndFound == "" {
 		return SalvageReport{}, &queue.FieldError{Field: "lostAndFound", Reason: "is empty; give the path of a new file", Err: queue.ErrInvalid}
 	}
@@ -90,7 +89,7 @@ func Salvage(ctx context.Context, from Damaged, to queue.Store, lostAndFound str
 	if err := closeIfNew(ctx, dst, o); err != nil {
 		return SalvageReport{}, err
 	}
-	remains, err := from.Read(ctx)
+	remains, err := src.Read(ctx)
 	if err != nil {
 		return SalvageReport{}, &SourceError{err}
 	}
@@ -100,16 +99,16 @@ func Salvage(ctx context.Context, from Damaged, to queue.Store, lostAndFound str
 	if err := salvage.CheckOutside("lostAndFound", lostAndFound, remains.Path); err != nil {
 		return SalvageReport{}, err
 	}
-	result, err := salvage.Rebuild(ctx, from, remains, time.Now().UnixMilli())
+	result, err := salvage.Rebuild(ctx, src, remains, time.Now().UnixMilli())
 	if err != nil {
 		return SalvageReport{}, &SourceError{err}
 	}
 	// The file comes first, so that an open store implies a complete one.
-	lost, err := salvage.WriteLost(ctx, lostAndFound, from, result)
+	lost, err := salvage.WriteLost(ctx, lostAndFound, src, result)
 	if err != nil {
 		return SalvageReport{}, err
 	}
-	_, err = load(ctx, salvageSource{from, result.Records, o.withDefaults().pageSize}, dst, o)
+	_, err = load(ctx, salvageSource{src, result.Records, o.withDefaults().pageSize}, dst, o)
 	if errors.Is(err, ErrInUse) { // the file is out of date, and would be in the way of the next run
 		err = errors.Join(err, os.Remove(lostAndFound))
 	}
@@ -153,7 +152,7 @@ func newSalvageReport(n salvage.Counts, lost map[salvage.Kind]int64, damage []st
 
 // salvageSource streams rebuilt records, and reads their payloads on the way.
 type salvageSource struct {
-	store    Damaged
+	store    salvage.Source
 	records  []core.Record
 	pageSize int
 }

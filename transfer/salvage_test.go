@@ -23,12 +23,12 @@ import (
 // damagedKeys is a source in which the records with some key prefixes are doubtful,
 // and others are gone.
 type damagedKeys struct {
-	Damaged
+	salvage.Source
 	doubtful, gone []string
 }
 
 func (s damagedKeys) Read(ctx context.Context) (*salvage.Remains, error) {
-	r := must(s.Damaged.Read(ctx))
+	r := must(s.Source.Read(ctx))
 	in := func(prefixes []string, key string) bool {
 		return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
 	}
@@ -44,10 +44,10 @@ func (s damagedKeys) Read(ctx context.Context) (*salvage.Remains, error) {
 
 func newFileStore(t *testing.T) *holdfast.Store { return creator(t, "file")().(*holdfast.Store) }
 
-func openDamaged(t *testing.T, s *holdfast.Store) Damaged {
+func openDamaged(t *testing.T, s *holdfast.Store) salvage.Source {
 	from := must(holdfast.OpenDamaged(ctx, s.Dir(), nil))
 	t.Cleanup(func() { from.Close() })
-	return from
+	return from.(salvage.Source)
 }
 
 type lostLine struct {
@@ -56,7 +56,7 @@ type lostLine struct {
 }
 
 func salvageKeys(t *testing.T, from *holdfast.Store, to store, damage damagedKeys) (r SalvageReport, lost []lostLine) {
-	damage.Damaged = openDamaged(t, from)
+	damage.Source = openDamaged(t, from)
 	path := filepath.Join(t.TempDir(), "lost")
 	r = must(Salvage(ctx, damage, to, path, Options{pageSize: 7}))
 	for text := range strings.Lines(string(must(os.ReadFile(path)))) {
@@ -202,7 +202,7 @@ func TestSalvageKeepsKeyOrderUniqueKeysAndReusedIDs(t *testing.T) {
 
 // interrupting is a source that calls a function before each payload is read.
 type interrupting struct {
-	Damaged
+	salvage.Source
 	hook func() error
 }
 
@@ -210,7 +210,7 @@ func (s interrupting) Payload(ctx context.Context, p *core.Payload) ([]byte, err
 	if err := s.hook(); err != nil {
 		return nil, err
 	}
-	return s.Damaged.Payload(ctx, p)
+	return s.Source.Payload(ctx, p)
 }
 
 func TestInterruptedSalvageLeavesTheStoreClosed(t *testing.T) {
@@ -252,6 +252,7 @@ func TestSalvageRefusals(t *testing.T) {
 	try := func(to store, name string) error {
 		return errOf(Salvage(ctx, openDamaged(t, from), to, filepath.Join(dir, name), Options{}))
 	}
+	wantError(t, errOf(Salvage(ctx, from, create(), filepath.Join(dir, "lost"), Options{})), queue.ErrInvalid)
 	wantError(t, try(from, "lost"), queue.ErrNotEmpty)
 	wantError(t, try(create(), "taken"), fs.ErrExist)
 	wantError(t, try(create(), "link/lost"), queue.ErrInvalid)

@@ -6,7 +6,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"example.com/holdfast/internal/salvage"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/remains"
 )
@@ -17,7 +17,7 @@ import (
 //
 // Errors include queue.ErrNoStore, queue.ErrUnsafe, and transfer.ErrInUse if another
 // process that has claimed messages is still running.
-func OpenDamaged(ctx context.Context, dir string, o *Options) (salvage.Source, error) {
+func OpenDamaged(ctx context.Context, dir string, o *Options) (queue.DamagedStore, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/salvage"
+	"example.com/holdfast/queue"
 )
 
 // salvageSource reads the records and payloads of a store with lua/salvage.lua.
@@ -41,7 +42,7 @@ type hashPage struct {
 // OpenDamaged opens a store as the source of transfer.Salvage, even if [Open] refuses
 // it as corrupt. It reads the records and payloads, not the index, and changes no key.
 // Otherwise it fails as Open does. The caller must close the result.
-func OpenDamaged(ctx context.Context, url string, o *Options) (salvage.Source, error) {
+func OpenDamaged(ctx context.Context, url string, o *Options) (queue.DamagedStore, error) {
 	source := &salvageSource{altered: map[string]bool{}}
 	store, err := connect(ctx, url, o, func(r *runner, ctx context.Context) (_ string, err error) {
 		source.state, err = query[salvageState](ctx, r, "salvageState")

@@ -42,7 +42,7 @@ func (c salvageConn) Query(query string, args, dest []any, next func() bool) err
 //
 // Errors include queue.ErrNoStore, queue.ErrVersion, and queue.ErrCorrupt if not
 // even the list of tables is readable.
-func OpenDamaged(ctx context.Context, db *sql.DB, o *Options) (salvage.Source, error) {
+func OpenDamaged(ctx context.Context, db *sql.DB, o *Options) (queue.DamagedStore, error) {
 	if db == nil {
 		return nil, &queue.FieldError{Field: "db", Reason: "is nil", Err: queue.ErrInvalid}
 	}

@@ -21,6 +21,7 @@ import (
 
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
 )
@@ -73,8 +74,8 @@ type salvaged struct {
 	lostAndFound string
 }
 
-// salvage checks what must hold after any damage to the queue mail.
-func salvage(t *testing.T, url string) (out salvaged) {
+// salvageURL checks what must hold after any damage to the queue mail.
+func salvageURL(t *testing.T, url string) (out salvaged) {
 	ctx, dir := t.Context(), t.TempDir()
 	from, err := storeurl.OpenDamaged(ctx, url, nil)
 	noError(t, err)
@@ -146,11 +147,11 @@ func wantInUse(t *testing.T, url string) {
 	from, err := storeurl.OpenDamaged(ctx, url, nil)
 	noError(t, err)
 	defer from.Close()
-	noError(t, onlyError(from.Read(ctx)))
+	noError(t, onlyError(from.(salvage.Source).Read(ctx)))
 	s, err := storeurl.Open(ctx, url, nil)
 	noError(t, err)
 	noError(t, s.Pause(ctx, "mail", queue.PauseOptions{}), s.Close())
-	if err := from.Unchanged(ctx); !errors.Is(err, transfer.ErrInUse) {
+	if err := from.(salvage.Source).Unchanged(ctx); !errors.Is(err, transfer.ErrInUse) {
 		t.Errorf("got %v after a commit", err)
 	}
 }
@@ -190,7 +191,7 @@ func TestSalvageRedis(t *testing.T) {
 			url := newStore(t, c.script)
 			wantCorrupt(t, url)
 			before := server.Info("rdb_changes_since_last_save")
-			salvage(t, url).want(t, c.missing, c.damage, c.kept...)
+			salvageURL(t, url).want(t, c.missing, c.damage, c.kept...)
 			if after := server.Info("rdb_changes_since_last_save"); after != before || after == "" {
 				t.Errorf("the server's changes went from %q to %q", before, after)
 			}
@@ -242,7 +243,7 @@ func TestSalvageSQLite(t *testing.T) {
 		wantCorrupt(t, "sqlite:"+path)
 		before, err := os.ReadFile(path)
 		noError(t, err)
-		out := salvage(t, "sqlite:"+path)
+		out := salvageURL(t, "sqlite:"+path)
 		if after, err := os.ReadFile(path); err != nil || !bytes.Equal(before, after) {
 			t.Errorf("the database has changed: %v", err)
 		}

@@ -7,7 +7,6 @@ import (
 
 	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/engine/sqlite"
-	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -36,7 +35,7 @@ func openDatabase(ctx context.Context, m mode, u URL, o *Options) (queue.Store, 
 }
 
 // openDamagedDatabase is OpenDamaged for a store in SQLite or Redis.
-func openDamagedDatabase(ctx context.Context, u URL, o *Options) (salvage.Source, error) {
+func openDamagedDatabase(ctx context.Context, u URL, o *Options) (queue.DamagedStore, error) {
 	if u.engine == SQLite {
 		return openDamagedSQLite(ctx, u.path, o)
 	}

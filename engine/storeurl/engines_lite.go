@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 
-	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -23,7 +22,7 @@ func openDatabase(_ context.Context, _ mode, u URL, _ *Options) (queue.Store, er
 		u.engine, errors.ErrUnsupported)
 }
 
-func openDamagedDatabase(ctx context.Context, u URL, o *Options) (salvage.Source, error) {
+func openDamagedDatabase(ctx context.Context, u URL, o *Options) (queue.DamagedStore, error) {
 	_, err := openDatabase(ctx, openExisting, u, o)
 	return nil, err
 }

@@ -18,7 +18,6 @@ import (
 	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/internal/emptyfile"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 )
 
@@ -67,7 +66,7 @@ func openSQLite(ctx context.Context, m mode, path string, o *Options) (queue.Sto
 
 // openDamagedSQLite opens the database read-only, so that closing it does not even
 // move the log into it.
-func openDamagedSQLite(ctx context.Context, path string, o *Options) (salvage.Source, error) {
+func openDamagedSQLite(ctx context.Context, path string, o *Options) (queue.DamagedStore, error) {
 	driver, err := sqliteDriver(o.SQLiteDriver)
 	if err != nil {
 		return nil, err

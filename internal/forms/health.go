@@ -45,7 +45,7 @@ var command = regexp.MustCompile(`((?:^|[ ("])holdfast ([a-z][a-z0-9-]*))( \S+)?
 func addFlags(text, flags string) string {
 	return command.ReplaceAllStringFunc(text, func(match string) string {
 		parts := command.FindStringSubmatch(match)
-		if flags == "" || parts[2] == "copy" { // it takes --from and --to
+		if flags == "" || parts[2] == "copy" || parts[2] == "salvage" { // they take --from and --to
 			return match
 		}
 		return parts[1] + " " + flags + parts[3]

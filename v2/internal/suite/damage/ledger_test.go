@@ -60,7 +60,7 @@ func (s *salvaged) read(lostFile string) {
 }
 
 // A mutant makes a source misbehave.
-type mutant func(transfer.Damaged) transfer.Damaged
+type mutant func(salvage.Source) salvage.Source
 
 // salvage salvages the ledger's store and returns every broken promise. If whole is
 // set, each message must keep its state.
@@ -75,7 +75,7 @@ func (l *ledger) salvage(whole bool, mutate mutant) (transfer.SalvageReport, err
 	from := must(holdfast.OpenDamaged(ctx, l.dir, nil))
 	defer from.Close()
 	if mutate != nil {
-		from = mutate(from)
+		from = mutate(from.(salvage.Source))
 	}
 	lostFile := filepath.Join(dir, "lost")
 	report, err := transfer.Salvage(ctx, from, to, lostFile, transfer.Options{})
@@ -238,10 +238,10 @@ func (l *ledger) damageAndSalvage(t *testing.T, r *rand.Rand, files map[string][
 }
 
 // credulous takes doubtful records for proven ones.
-type credulous struct{ transfer.Damaged }
+type credulous struct{ salvage.Source }
 
 func (s credulous) Read(ctx context.Context) (*salvage.Remains, error) {
-	r := must(s.Damaged.Read(ctx))
+	r := must(s.Source.Read(ctx))
 	seen := map[string]bool{}
 	for _, record := range r.Doubtful {
 		if !seen[record.Key] {
@@ -253,10 +253,10 @@ func (s credulous) Read(ctx context.Context) (*salvage.Remains, error) {
 }
 
 // forgetful drops doubtful records, and writes no payload to the lost-and-found file.
-type forgetful struct{ transfer.Damaged }
+type forgetful struct{ salvage.Source }
 
 func (s forgetful) Read(ctx context.Context) (*salvage.Remains, error) {
-	r := must(s.Damaged.Read(ctx))
+	r := must(s.Source.Read(ctx))
 	r.Doubtful = nil
 	return r, nil
 }
@@ -267,7 +267,7 @@ func (forgetful) Leftovers(context.Context, []*core.Payload, func(salvage.Lost) 
 
 // untidy removes the temporary files of the source.
 type untidy struct {
-	transfer.Damaged
+	salvage.Source
 	file string
 }
 
@@ -282,9 +282,9 @@ func TestLedgerCatchesMutants(t *testing.T) {
 		want   string
 		mutate mutant
 	}{
-		{"is pending, but had ended", func(s transfer.Damaged) transfer.Damaged { return credulous{s} }},
-		{"has vanished", func(s transfer.Damaged) transfer.Damaged { return forgetful{s} }},
-		{"the source has changed", func(s transfer.Damaged) transfer.Damaged { return untidy{s, files["temporary"][0]} }},
+		{"is pending, but had ended", func(s salvage.Source) salvage.Source { return credulous{s} }},
+		{"has vanished", func(s salvage.Source) salvage.Source { return forgetful{s} }},
+		{"the source has changed", func(s salvage.Source) salvage.Source { return untidy{s, files["temporary"][0]} }},
 	} {
 		if _, err := l.salvage(false, test.mutate); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("got %v, want %q", err, test.want)
