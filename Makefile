@@ -3,7 +3,7 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence termux weight cross interop bench backlogs demo module release man api golden
+.PHONY: help check test race fuzz evidence termux weight cross interop bench backlogs fleet demo module release man api golden
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9-]+:.*## / { printf "  make %-25s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -106,6 +106,9 @@ backlogs: ## print the figures of docs/internals/backlogs.md (needs over an hour
 
 module: ## set the module path: make module MODULE=github.com/you/holdfast
 	.ci/set-module "$(MODULE)"
+
+fleet: ## print the figures of docs/internals/waiting.md (needs Linux, Redis and three minutes)
+	$(GO) -C bench run ./fleet
 
 release: ## build reproducible binaries and SHA256SUMS into dist/
 	.ci/release
