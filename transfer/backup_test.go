@@ -246,12 +246,12 @@ func TestBackupFileOverwritesNothing(t *testing.T) {
 	}
 }
 
-// A store of 60 MiB passes through each engine while the live heap stays far below that.
+// A store of 23 MiB passes through each engine while the live heap grows by half that at most.
 func TestMemoryIsBounded(t *testing.T) {
 	if testrun.RaceDetector() {
 		t.Skip("the race detector makes this slow and adds nothing")
 	}
-	const messages, size, limit = 1024, 60 << 10, 30 << 20
+	const messages, size, limit = 400, 60 << 10, 12 << 20
 	path := filepath.Join(t.TempDir(), "backup")
 	file := must(os.Create(path))
 	defer file.Close()

@@ -26,8 +26,8 @@ type Inventory struct {
 	Payloads   [][]Payload         // one list per object; sorted by token and offset
 }
 
-// ReadInventory checks the whole index. It reads no payload.
-func ReadInventory(ctx context.Context, snap *disk.Snapshot) (*Inventory, error) {
+// readInventory checks the whole index. It reads no payload.
+func readInventory(ctx context.Context, snap *disk.Snapshot) (*Inventory, error) {
 	st := snap.State
 	inv := &Inventory{Referenced: map[disk.Token]bool{}, Report: Report{
 		Store: st.Store.String(), Revision: st.Revision, Confirmed: snap.Confirmed, Owner: snap.Owner,
@@ -84,7 +84,7 @@ func (inv *Inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx
 			count(r, m, snap.Now)
 		}
 	}
-	for _, name := range SortedTokens(byObject) {
+	for _, name := range sortedTokens(byObject) {
 		list := byObject[name]
 		slices.SortFunc(list, func(a, b Payload) int { return cmp.Compare(a.Offset, b.Offset) })
 		for i, p := range list {
@@ -118,7 +118,7 @@ func count(r *Report, m core.Ref, now core.Instant) {
 	r.Messages++
 }
 
-// SortedTokens returns the keys of m in byte order.
-func SortedTokens[V any](m map[disk.Token]V) []disk.Token {
+// sortedTokens returns the keys of m in byte order.
+func sortedTokens[V any](m map[disk.Token]V) []disk.Token {
 	return slices.SortedFunc(maps.Keys(m), func(a, b disk.Token) int { return bytes.Compare(a[:], b[:]) })
 }

@@ -34,7 +34,7 @@ func (o Options) Validate() error {
 // not need the transfer lock. Index faults come first in the report, then
 // payload faults, then those of other files.
 func Run(ctx context.Context, snap *disk.Snapshot, files *Listing, o Options) (Report, error) {
-	inv, err := ReadInventory(ctx, snap)
+	inv, err := readInventory(ctx, snap)
 	if err != nil {
 		return Report{}, err
 	}
