@@ -88,7 +88,7 @@ func openRedisEngine(ctx context.Context, dir string) (Queue, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openRedisStore(ctx, server, "")
+	return openRedisStore(ctx, server, "?timeout=2m") // the server may run under valgrind
 }
 
 // openRedisStore opens the store on server, which it closes after an error.
