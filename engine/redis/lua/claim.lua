@@ -2,7 +2,7 @@ local MAX_DAMAGED = 1000
 
 -- claim returns a queue.Claimed, and whether it stopped at a work limit.
 function tx.claim(name, o)
-  local q, out = tx.writable(name), {Deliveries = {}, Damaged = {}}
+  local q, out = tx.writable(name), {Deliveries = {nil}, Damaged = {}}
   local want = min(o.Max, MAX_CLAIM - tx.delivered)
   if not tx.ticked and q:needsCorrection() then refuse('tickPending') end
   if q.Extended then
@@ -18,7 +18,7 @@ function tx.claim(name, o)
   local more = q:catchUpFor(want) > 0
   local horizon = more and q:nextDue()
   local refreshed = q.Extended and q:refreshGroups(want)
-  local size, batch, candidates, i = 0, want, {}, 1
+  local size, batch, candidates, i = 0, want, NONE, 1
   while #out.Deliveries < want do
     if not candidates[i] then
       candidates, i = q:candidates(min(batch, want - #out.Deliveries)), 1

@@ -151,7 +151,7 @@ end
 
 -- indexChanges returns the arguments of ZADD and of ZREM.
 local function indexChanges()
-  local add, remove = newList(8), newList(4)
+  local add, remove = newList(8), {nil, nil, nil, nil}
   for prefix, x in next, indexes do
     local added, removed = x.added, x.removed
     for member in next, added do

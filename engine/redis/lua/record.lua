@@ -65,8 +65,7 @@ local function messages(s)
 end
 
 -- Each kind of record converts to and from an array. decode raises an error
--- for an array that the transitions could not use. reuse marks a kind that a later
--- run may take from memory (see tables.lua).
+-- for an array that the transitions could not use.
 
 local slotRecord = {
   encode = function(s) return {encodeMessage(s.Pending), encodeMessage(s.Claimed)} end,
@@ -88,7 +87,6 @@ local NO_GROUPS = {LastTurn = 0, UngroupedTurn = 0, Review = '', ReviewBefore = 
 local NO_PAUSE = {At = 0, Until = 0}
 
 local queueRecord = {
-  reuse = true,
   encode = checkTable,
   decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 16) and a end,
 }

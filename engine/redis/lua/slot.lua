@@ -5,8 +5,11 @@ function tx.queue(name)
   local q = tx.queues[name] or tx.previous[name]
   if not q then
     local record = get(queueRecord, 'queue ' .. name)
-    q = setmetatable(decodeQueue(record or EMPTY_QUEUE), Queue)
-    q.name, q.stored = name, record
+    q, lastQueues[name] = lastQueues[name], nil
+    if not q or q.stored ~= record or q.Extended then
+      q = setmetatable(decodeQueue(record or EMPTY_QUEUE), Queue)
+      q.name, q.stored = name, record
+    end
   end
   tx.queues[name] = q
   return q

@@ -28,12 +28,12 @@ function calls.apply(change)
 end
 
 function calls.update(changes)
-  local out = {}
-  for _, change in ipairs(changes) do
-    if change[1] == 'AckChange' then tx.uncapped = true end
+  local out = {nil, nil}
+  for i = 1, #changes do
+    if changes[i][1] == 'AckChange' then tx.uncapped = true end
   end
-  for i, change in ipairs(changes) do
-    local err, outcome = catchAbort(calls.apply, change)
+  for i = 1, #changes do
+    local err, outcome = catchAbort(calls.apply, changes[i])
     if err then refuse('updateRefused', i - 1, err) end
     out[i] = outcome
   end

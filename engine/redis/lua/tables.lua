@@ -14,6 +14,8 @@ end
 -- Nearly every run reads the header and a queue that the previous commit wrote. A
 -- library keeps those, and skips decoding while the server has the same bytes.
 local lastData, lastRecords = NONE, NONE -- by key
+local lastQueues = {} -- the working copies of that commit's last operation, by name
+local lastQueueKey = 'queue ' -- begin fetches this record along with the header
 
 local function decode(kind, key, data)
   if data and lastData[key] == data then
@@ -30,7 +32,8 @@ local function get(kind, key)
   local record = written[key]
   if record == nil then record = stored[key] end
   if record == nil then
-    local data = redis.call('HGET', RECORDS, key)
+    local data = tx.fetched
+    if data == nil or key ~= lastQueueKey then data = redis.call('HGET', RECORDS, key) end
     if data then work = work + #data / 1024 end
     record = data and decode(kind, key, data)
     stored[key] = record
@@ -79,7 +82,7 @@ end
 -- begin reads the header and checks that the keys are as the last commit left
 -- them. A store that has lost a key or an entry must not look empty.
 function tx.begin()
-  local fields = redis.pcall('HMGET', RECORDS, 'format', 'header')
+  local fields = redis.pcall('HMGET', RECORDS, 'format', 'header', lastQueueKey)
   if fields.err and not find(fields.err, 'WRONGTYPE') then error(fields) end
   if not fields[1] then
     if tx.storeID ~= '' then refuse('vanished') end
@@ -91,7 +94,7 @@ function tx.begin()
   expect(h.Records, 'HLEN', RECORDS)
   expect(h.Entries, 'ZCARD', INDEX)
   expect(1, 'HEXISTS', PAYLOADS, marker(h.ID)) -- one lost payload fails only its message
-  tx.header = h
+  tx.header, tx.fetched = h, fields[3]
 end
 
 -- create takes the place of begin for a new store.
@@ -130,12 +133,13 @@ end
 function tx.commit()
   local h, put, delete, putPayloads, deletePayloads = tx.header, newList(8), {}, {nil, nil}, {}
   lastData, lastRecords = {header = false}, {header = h}
+  lastQueues = tx.queues or {}
   for key, record in next, written do
     if record then
       local kind = kinds[key]
       local data = cmsgpack.pack(kind.encode(record))
       append(put, key, data)
-      if kind.reuse then lastData[key], lastRecords[key] = data, record end
+      if kind == queueRecord then lastData[key], lastRecords[key], lastQueueKey = data, record, key end
       if not stored[key] then h.Records = h.Records + 1 end
     elseif stored[key] then
       delete[#delete + 1] = key

@@ -136,7 +136,7 @@ local function wakeFor(out, name, before)
   local own, any = lineOf(name), lineOf('')
   local ownSize, anySize = subscribers(own, any)
   if ownSize + anySize == 0 then return end
-  tx.queues, tx.previous = {}, {} -- a refused operation may have changed the working copy
+  tx.queues, tx.previous = {}, tx.queues or NONE -- nil after a refused operation
   local q = tx.queue(name)
   local claimable = q:claimable()
   local added = claimable > 0 and claimable - setmetatable(decodeQueue(before), Queue):claimable() or 0
