@@ -34,7 +34,8 @@ func (c *Conn) confirm(ctx context.Context, s *session) error {
 		// Not wrapped, and thus transient: the server may have become a replica.
 		return fmt.Errorf("waiting for the replicas of %s: %v", s.addr, err)
 	case got < int64(want):
-		return fmt.Errorf("%d of %d replicas of %s confirmed the write; each must %s", got, want, s.addr, need)
+		// After a barrier the caller's change was never sent, so do not mention it.
+		return fmt.Errorf("%d of %d replicas of %s are confirming changes; each must %s", got, want, s.addr, need)
 	}
 	s.replicated.Store(true)
 	return nil
