@@ -425,3 +425,31 @@ func TestWaitersFollowAClusterFailover(t *testing.T) {
 	f.enqueue("q", 1, queue.Message{})
 	f.await(started, 2)
 }
+
+// A claim promotes only its own share of many due messages, so its commit wakes
+// nobody for the rest. One hand-over must start all workers, not just the next.
+func TestHandOverOfManyDueMessages(t *testing.T) {
+	const waiters = 8
+	f := newFleet(t, startServer(t), waiters)
+	f.enqueue("q", 300, queue.Message{Delay: time.Millisecond})
+	f.must(f.WaitDue(t.Context(), "q"))
+	redistest.Await(t, "an empty line", func() bool {
+		return !strings.Contains(fmt.Sprint(f.server.Must(t, "PUBSUB", "SHARDCHANNELS")), f.ID())
+	})
+	lines := []string{f.r.dueTopic("q")}
+	var handingOver atomic.Bool
+	var woken atomic.Int64
+	f.each(func(ctx context.Context, _ int, s *Store) {
+		count := sync.OnceFunc(func() { woken.Add(1) })
+		s.r.conn.WaitInLine(ctx, lines, func(string) (bool, time.Duration, error) {
+			if handingOver.Load() {
+				count()
+			}
+			return false, 0, nil
+		})
+	})
+	f.awaitParked(waiters)
+	handingOver.Store(true)
+	f.r.handOver(t.Context(), lines)
+	f.await(&woken, waiters)
+}

@@ -93,9 +93,10 @@ function tx.timeFor(name, seat, time)
 end
 
 -- claimable returns how many messages claims could take now, if no group has a limit.
-function Queue:claimable()
+-- due is the number of scheduled messages to include.
+function Queue:claimable(due)
   if self.Paused or self.Removal ~= '' then return 0 end
-  local n = self.Counts.ready - self.Counts.held
+  local n = self.Counts.ready - self.Counts.held + (due or 0)
   if not self.Extended then return n end
   return self:paused() and 0 or min(n, (self:allowance()))
 end
@@ -173,8 +174,10 @@ function calls.handOver(names)
       wakeLine(out, line, size, 0, tx.now)
     elseif size > 0 then
       local q = tx.queue(name)
+      -- Of many due messages, a claim promotes only those that it takes.
+      local due = q.Counts.scheduled > 0 and q:index('due'):count(number(tx.now + 1))
       -- Two for each group, so that the number of workers doubles up to its limit.
-      wakeLine(out, line, size, q:withinGroupLimits(q:claimable(), 2), q:nextEvent(), q.Counters.Claimed)
+      wakeLine(out, line, size, q:withinGroupLimits(q:claimable(due), 2), q:nextEvent(), q.Counters.Claimed)
     end
   end
   return out
