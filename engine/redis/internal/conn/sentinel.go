@@ -14,6 +14,10 @@ import (
 	"github.com/valkey-io/valkey-go"
 )
 
+// sentinelInterval is how often each Sentinel is asked. It limits how long a handle
+// keeps writing to a primary that has been replaced.
+const sentinelInterval = time.Second
+
 // A report is one Sentinel's answer about the primary.
 type report struct {
 	primary  string
@@ -80,7 +84,7 @@ func (w *watcher) poll(ctx context.Context, addr string, from *source) {
 		}
 		w.record(from, r, err)
 		select {
-		case <-time.After(pollInterval):
+		case <-time.After(sentinelInterval):
 		case <-from.hurry:
 		case <-ctx.Done():
 		}

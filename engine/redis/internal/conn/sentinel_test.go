@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestSentinelsDisagree(t *testing.T) {
@@ -36,4 +38,20 @@ func TestSentinelsDisagree(t *testing.T) {
 			t.Errorf("%s: got %q, %v; want %q", tc.name, got, err, tc.want)
 		}
 	}
+}
+
+// A replaced primary accepts writes until the handle hears of the failover.
+func TestSentinelsAreAskedEverySecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from := &source{}
+		w := &watcher{sources: []*source{from}, changed: make(chan struct{})}
+		go w.poll(t.Context(), "an address without a port", from)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if age := time.Since(from.finished); age >= time.Second {
+			t.Errorf("the last attempt was %v ago", age)
+		}
+	})
 }
