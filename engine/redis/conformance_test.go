@@ -55,15 +55,11 @@ func (f *fixture) is(err, want error) {
 
 func TestConformance(t *testing.T) { conformance.Run(t, engineOn(startServer(t))) }
 
-func TestWithoutFunctions(t *testing.T) {
+// Without functions, each call runs a script that link.go has made for it.
+func TestConformanceWithoutFunctions(t *testing.T) {
 	server := startServer(t)
 	server.Must(t, "ACL", "SETUSER", "default", "-fcall")
-	f, ctx := newFixture(t, server), t.Context()
-	f.update(put("q", "a"))
-	claimed, err := f.Claim(ctx, "q", queue.ClaimOptions{Max: 1})
-	f.is(err, nil)
-	f.is(f.Ack(ctx, claimed.Deliveries[0].Receipt), nil)
-	f.is(errOf(f.Show(ctx, "q", "a")), queue.ErrNotFound)
+	conformance.RunSample(t, engineOn(server), 12)
 }
 
 func TestWorker(t *testing.T) { workertest.Run(t, engineOn(startServer(t))) }

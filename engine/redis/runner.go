@@ -98,6 +98,7 @@ func (r *runner) read(ctx context.Context, c core.Call, confirm bool) error {
 	call := r.newCall("")
 	call.Args = append(call.Args, encodeCall(c))
 	call.Confirm = confirm
+	call.Fallback = func() *conn.Script { return linkedScript(c.Name) }
 	results, payloads, err := splitReply(r.conn.Read(ctx, call))
 	if err != nil {
 		return err
@@ -134,6 +135,7 @@ func (r *runner) Serve(batch []*request) {
 // serve runs one script and returns the requests that are left.
 func (r *runner) serve(batch []*request) (rest []*request) {
 	call := r.newCall(rand.Text())
+	call.Fallback = func() *conn.Script { return scriptFor(batch) }
 	call.AllowOOM = !slices.ContainsFunc(batch, (*request).needsMemory)
 	call.Poll = !slices.ContainsFunc(batch, (*request).needsConfirmation)
 	for _, req := range batch {

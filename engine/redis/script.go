@@ -11,28 +11,46 @@ import (
 //go:embed lua/*.lua
 var luaFiles embed.FS
 
-// The files are joined in this order. Each may use the local names of the shared
-// files before it. Lua allows only 200 local names in a function, so each private
-// file has a function of its own. The entry point, store.lua, comes last.
+// The files are joined in this order, after tx.lua. Each may use the local names of
+// the shared files before it. Lua allows only 200 local names in a function, so each
+// private file has a function of its own. The entry point, store.lua, comes last.
+//
+// Plain enqueues, claims and acks do not need the rare files (see link.go). The
+// other files must not use their local names.
 const (
-	sharedFiles = `tx record index tables keys slot schedule lease enqueue claim settle checkpoint
-		meta note failed reap remove outcome unique limit group list history`
-	privateFiles = `cancel flow expire turn pause periodic clock status blocker facts
-		retain finished check transfer salvage wake store_change`
+	sharedFiles      = `record index tables keys slot schedule lease enqueue claim settle checkpoint`
+	rareSharedFiles  = `meta note failed reap remove outcome unique limit group list history`
+	rarePrivateFiles = `cancel flow expire turn pause periodic clock status blocker facts
+		retain finished check transfer salvage`
+	privateFiles = `wake store_change`
 )
 
 // script returns the state machine.
 var script = sync.OnceValue(func() *conn.Script { return conn.NewLibrary(luaSource()) })
 
 func luaSource() string {
+	parts := luaParts()
+	return strings.Join(parts[:], "")
+}
+
+// luaParts returns the code before the rare files, those files, and the rest.
+func luaParts() [3]string {
+	const begin, end = "do (function()\n", "end)() end\n"
+	return [3]string{
+		// The function after tx.lua makes EVAL faster: Lua searches for each local name
+		// that a new function uses, unless the name is from a function further out.
+		luaFile("tx") + "return (function()\n" + joinFiles(sharedFiles, "", ""),
+		joinFiles(rareSharedFiles, "", "") + joinFiles(rarePrivateFiles, begin, end),
+		joinFiles(privateFiles, begin, end) + luaFile("store") + "end)()\n",
+	}
+}
+
+func joinFiles(names, before, after string) string {
 	var b strings.Builder
-	for name := range strings.FieldsSeq(sharedFiles) {
-		b.WriteString(luaFile(name))
+	for name := range strings.FieldsSeq(names) {
+		b.WriteString(before + luaFile(name) + after)
 	}
-	for name := range strings.FieldsSeq(privateFiles) {
-		b.WriteString("do (function()\n" + luaFile(name) + "end)() end\n")
-	}
-	return b.String() + luaFile("store")
+	return b.String()
 }
 
 func luaFile(name string) string {

@@ -6,6 +6,10 @@
 -- keep the state of a run in tx, or in a variable that store.lua resets. Only the
 -- caches of tables.lua and keys.lua outlive a run.
 --
+-- For EVAL, link.go leaves out the functions that a call never names. So call only
+-- those in the table calls by a computed name, call a method as x:name(), and quote
+-- strings with single quotes.
+--
 -- One run of the script is one transaction of one or more operations. It buffers
 -- every write until tx.commit, so an error of any kind changes nothing.
 

@@ -104,17 +104,23 @@ var groups = []struct {
 
 // Run runs the suite. open must return a new, empty store for each subtest.
 // The subtests run in parallel.
-func Run(t *testing.T, open func(t *testing.T) Engine) { run(t, open, (*testing.T).Parallel) }
+func Run(t *testing.T, open func(t *testing.T) Engine) { RunSample(t, open, 1) }
+
+// RunSample is like Run, but runs only one in every step cases of each group,
+// unless the run is exhaustive.
+func RunSample(t *testing.T, open func(t *testing.T) Engine, step int) {
+	run(t, open, (*testing.T).Parallel, step)
+}
 
 // RunInOrder is like Run, but runs one subtest at a time. With -failfast it
 // stops at the first failure, before a faulty store can block a later subtest.
-func RunInOrder(t *testing.T, open func(t *testing.T) Engine) { run(t, open, func(*testing.T) {}) }
+func RunInOrder(t *testing.T, open func(t *testing.T) Engine) { run(t, open, func(*testing.T) {}, 1) }
 
-func run(t *testing.T, open func(t *testing.T) Engine, start func(*testing.T)) {
+func run(t *testing.T, open func(t *testing.T) Engine, start func(*testing.T), step int) {
 	for _, g := range groups {
 		t.Run(g.name, func(t *testing.T) {
 			start(t)
-			for _, c := range g.cases {
+			for _, c := range sample(g.cases, 0, step) {
 				t.Run(c.name, func(t *testing.T) {
 					start(t)
 					s := newFixture(t, open(t))

@@ -51,7 +51,12 @@ type Script struct {
 // NewScript returns a small script that runs with EVAL. The body must not have a
 // shebang line.
 func NewScript(body string) *Script {
-	return newScript(withPrelude("return function(KEYS, ARGV) " + body + "\nend"))
+	return NewProgram("return function(KEYS, ARGV) " + body + "\nend")
+}
+
+// NewProgram is like NewLibrary, but the script always runs with EVAL.
+func NewProgram(program string) *Script {
+	return newScript(withPrelude(program))
 }
 
 // withPrelude takes and returns a program that returns the function for one run.
@@ -82,6 +87,10 @@ type Call struct {
 	AllowOOM   bool // Mutate: run even if the server is at maxmemory
 	Poll       bool // Mutate: the reply promises nothing unless the script wrote
 	Confirm    bool // Read: wait until the replicas have what was read
+
+	// Fallback, if set, returns a cheaper script that does the same for this call.
+	// It runs instead of Script when EVAL is needed.
+	Fallback func() *Script
 }
 
 // A sender sends a call's keys and arguments after a command and its script.
@@ -117,7 +126,11 @@ func (c *Conn) eval(ctx context.Context, s *session, call Call, m mode, op opera
 			return reply, err
 		}
 	}
-	source, sha := call.Script.eval[v]()
+	script := call.Script
+	if call.Fallback != nil {
+		script = call.Fallback()
+	}
+	source, sha := script.eval[v]()
 	reply, err := send("EVALSHA", sha)
 	if code(err) == "NOSCRIPT" {
 		return send("EVAL", source)

@@ -22,10 +22,19 @@ func TestLinearizable(t *testing.T) {
 
 func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles(t)) }
 
+func TestDifferentialWithoutFunctions(t *testing.T) {
+	server := redistest.Start(t, redistest.Options{})
+	server.Must(t, "ACL", "SETUSER", "default", "-fcall")
+	enginetest.Differential(t, twoHandlesOn(server))
+}
+
 func TestExtremeArguments(t *testing.T) { enginetest.ExtremeArguments(t, twoHandles(t)) }
 
 func twoHandles(t *testing.T) enginetest.Open {
-	server := redistest.Start(t, redistest.Options{})
+	return twoHandlesOn(redistest.Start(t, redistest.Options{}))
+}
+
+func twoHandlesOn(server *redistest.Server) enginetest.Open {
 	return func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store) {
 		open := func() queue.Store {
 			s, err := redis.OpenOrCreate(testhook.WithClock(t.Context(), clock.Now), server.URL(fmt.Sprint(seed)), nil)
