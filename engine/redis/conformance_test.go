@@ -59,7 +59,7 @@ func TestConformance(t *testing.T) { conformance.Run(t, engineOn(startServer(t))
 func TestConformanceWithoutFunctions(t *testing.T) {
 	server := startServer(t)
 	server.Must(t, "ACL", "SETUSER", "default", "-fcall")
-	conformance.RunSample(t, engineOn(server), 12)
+	conformance.RunSample(t, engineOn(server), 20)
 }
 
 func TestWorker(t *testing.T) { workertest.Run(t, engineOn(startServer(t))) }

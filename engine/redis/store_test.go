@@ -286,8 +286,11 @@ func TestMaxmemory(t *testing.T) {
 	f.is(errOf(f.Show(ctx, "q", "follow-up")), nil)
 
 	// A call is not refused for sharing a script with one that needs memory.
-	resume := encodeCall(core.Call{Name: "resume", Args: []any{"q", queue.ResumeOptions{}}})
-	batch := []*request{{ctx: ctx, op: &core.Op{Payloads: []int{1}}, encoded: resume}, {ctx: ctx, op: &core.Op{}, encoded: resume}}
+	resume := core.Call{Name: "resume", Args: []any{"q", queue.ResumeOptions{}}}
+	batch := []*request{
+		{ctx: ctx, op: &core.Op{Call: resume, Payloads: []int{1}}, encoded: encodeCall(resume)},
+		{ctx: ctx, op: &core.Op{Call: resume}, encoded: encodeCall(resume)},
+	}
 	f.r.Serve(batch)
 	f.is(batch[0].err, queue.ErrFull)
 	f.is(batch[1].err, nil)

@@ -51,6 +51,19 @@ const (
 // engine, and requires equal results. Odd seeds add large backlogs.
 func Differential(t *testing.T, open Open) { forSeeds(t, 2, open, differential) }
 
+// DifferentialSample is like Differential in an exhaustive run. Otherwise it runs
+// the first third of one program without large backlogs.
+func DifferentialSample(t *testing.T, open Open) {
+	if testrun.Exhaustive() || *runsFlag != 0 {
+		Differential(t, open)
+		return
+	}
+	seed := testrun.Seed(t)
+	if err := compareSteps(t, open, seed+seed%2, steps/3); err != nil {
+		t.Error(err)
+	}
+}
+
 func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open, uint64) error) {
 	first := testrun.Seed(t)
 	switch {
@@ -110,12 +123,17 @@ func (l linearizability) check(t *testing.T, open Open, seed uint64) error {
 }
 
 func differential(t *testing.T, open Open, seed uint64) error {
+	return compareSteps(t, open, seed, steps)
+}
+
+// compareSteps runs the first n steps of a program.
+func compareSteps(t *testing.T, open Open, seed uint64, n int) error {
 	want := newProgram(t.Context(), seed)
 	got := newProgram(t.Context(), seed)
 	want.store, got.reference = memory.New(&memory.Options{Now: want.clock.Now}), want
 	a, b := open(t, got.clock, seed)
 	var calls []string
-	for step := range steps {
+	for step := range n {
 		got.store = []queue.Store{a, b}[step/3%2]
 		w := want.step(step)
 		g := got.step(step)

@@ -117,10 +117,10 @@ func RunSample(t *testing.T, open func(t *testing.T) Engine, step int) {
 func RunInOrder(t *testing.T, open func(t *testing.T) Engine) { run(t, open, func(*testing.T) {}, 1) }
 
 func run(t *testing.T, open func(t *testing.T) Engine, start func(*testing.T), step int) {
-	for _, g := range groups {
+	for i, g := range groups {
 		t.Run(g.name, func(t *testing.T) {
 			start(t)
-			for _, c := range sample(g.cases, 0, step) {
+			for _, c := range sample(g.cases, i, step) {
 				t.Run(c.name, func(t *testing.T) {
 					start(t)
 					s := newFixture(t, open(t))

@@ -25,7 +25,7 @@ func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles(t)) 
 func TestDifferentialWithoutFunctions(t *testing.T) {
 	server := redistest.Start(t, redistest.Options{})
 	server.Must(t, "ACL", "SETUSER", "default", "-fcall")
-	enginetest.Differential(t, twoHandlesOn(server))
+	enginetest.DifferentialSample(t, twoHandlesOn(server))
 }
 
 func TestExtremeArguments(t *testing.T) { enginetest.ExtremeArguments(t, twoHandles(t)) }
