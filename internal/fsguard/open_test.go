@@ -165,9 +165,11 @@ func testRefusedOpenLeaksNothing(t *testing.T, fsys FS) {
 		if r, err := fsys.OpenRoot(path + "/" + s.name); err == nil {
 			r.Close()
 		}
-		if got := nextDescriptor(t); got != before {
+		got := nextDescriptor(t)
+		if got > before {
 			t.Fatalf("%s: the next descriptor is %d, was %d", s.name, got, before)
 		}
+		before = got // lower if the garbage collector has closed another test's file
 	}
 }
 
