@@ -169,11 +169,12 @@ func testRefusedOpenLeaksNothing(t *testing.T, fsys FS) {
 		if got > before {
 			t.Fatalf("%s: the next descriptor is %d, was %d", s.name, got, before)
 		}
-		before = got // lower if the garbage collector has closed another test's file
+		before = got
 	}
 }
 
-// nextDescriptor is the lowest free number.
+// nextDescriptor returns the lowest free number. A leak raises it. It falls when
+// the garbage collector closes a file of another test.
 func nextDescriptor(t *testing.T) int {
 	t.Helper()
 	f := must(os.Open("/dev/null"))(t)

@@ -204,7 +204,7 @@ func TestPathsRecheckIdentity(t *testing.T) {
 		if err != ErrMoved {
 			t.Errorf("got %v, want %v", err, ErrMoved)
 		}
-		if after := nextDescriptor(t); after != before {
+		if after := nextDescriptor(t); after > before {
 			t.Errorf("the next descriptor is %d, was %d", after, before)
 		}
 	}

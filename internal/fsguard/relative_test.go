@@ -24,7 +24,7 @@ func TestCheckRelative(t *testing.T) {
 	if after := everything(t, d); !maps.Equal(after, before) {
 		t.Errorf("got %v, want %v", after, before)
 	}
-	if after := nextDescriptor(t); after != next {
+	if after := nextDescriptor(t); after > next {
 		t.Errorf("the next descriptor is %d, was %d", after, next)
 	}
 }
