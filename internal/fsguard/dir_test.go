@@ -41,30 +41,16 @@ func testOpenDir(t *testing.T, fsys FS) {
 	}
 }
 
-// A directory whose two descriptors disagree is not used.
-func TestOpenDirReplaced(t *testing.T) {
-	d, _ := tempDir(t, OS())
-	ok(t, d.Mkdir("a"))
-	ok(t, d.Mkdir("b"))
-	a := must(d.OpenDir("a"))(t).(*osDir)
-	b := must(d.OpenDir("b"))(t).(*osDir)
-	defer a.Close()
-	defer b.Close()
-	ok(t, a.sameAsRoot())
-	a.root, b.root = b.root, a.root
-	if err := a.sameAsRoot(); err != errReplaced {
-		t.Errorf("got %v, want %v", err, errReplaced)
-	}
-}
-
-// When racing with renames, OpenDir must not return handles on two directories.
+// When racing with renames, OpenDir must not follow a symlink.
 func TestOpenDirWhileSwapped(t *testing.T) { each(t, testOpenDirWhileSwapped) }
 
 func testOpenDirWhileSwapped(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
 	ok(t, d.Mkdir("x"))
 	ok(t, d.Mkdir("y"))
-	ok(t, os.Symlink("y", path+"/link"))
+	ok(t, d.Mkdir("target"))
+	ok(t, os.Symlink("target", path+"/link"))
+	target := must(d.Lstat("target"))(t).Identity
 	var stop atomic.Bool
 	done := make(chan error, 1)
 	go func() {
@@ -82,16 +68,14 @@ func testOpenDirWhileSwapped(t *testing.T, fsys FS) {
 	for range 3000 {
 		sub, err := d.OpenDir("x")
 		if err != nil {
-			if !errors.Is(err, ErrSymlink) && !errors.Is(err, errReplaced) && !errors.Is(err, fs.ErrNotExist) &&
+			if !errors.Is(err, ErrSymlink) && !errors.Is(err, fs.ErrNotExist) &&
 				!errors.Is(err, unix.ENOTDIR) && !errors.Is(err, unix.ELOOP) {
 				t.Errorf("got %v", err)
 			}
 			continue
 		}
-		if sub, isOS := sub.(*osDir); isOS {
-			if err := sub.sameAsRoot(); err != nil {
-				t.Error(err)
-			}
+		if must(sub.Info())(t).Identity == target {
+			t.Error("OpenDir followed the symlink")
 		}
 		ok(t, sub.Close())
 	}
@@ -170,11 +154,6 @@ func testClosedDir(t *testing.T, fsys FS) {
 
 	if _, err := unix.FcntlInt(uintptr(number), unix.F_GETFD, 0); err != unix.EBADF {
 		t.Errorf("the descriptor is still open: %v", err)
-	}
-	if d, isOS := d.(*osDir); isOS {
-		if _, err := d.root.Open("."); !errors.Is(err, fs.ErrClosed) {
-			t.Errorf("the root is still open: %v", err)
-		}
 	}
 	_, err := d.Info()
 	wantErr(t, err, OpInfo, fs.ErrClosed)

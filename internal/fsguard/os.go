@@ -4,7 +4,6 @@ package fsguard
 
 import (
 	"errors"
-	"os"
 	"sync"
 	"sync/atomic"
 
@@ -16,18 +15,23 @@ func OS() FS { return osFS{} }
 
 type osFS struct{}
 
-// OpenRoot appends "/." so that the kernel rejects a non-directory without
-// opening it, which would block on a FIFO.
 func (osFS) OpenRoot(path string) (Dir, error) {
-	if path == "" {
-		return nil, wrap(OpOpenRoot, path, unix.ENOENT) // matches open(2)
-	}
-	root, err := os.OpenRoot(path + "/.")
+	fd, err := openPath(path)
 	if err != nil {
 		return nil, wrap(OpOpenRoot, path, rootError(path, err))
 	}
-	dir, err := newOSDir(root, path)
-	return dir, wrap(OpOpenRoot, path, err)
+	return newOSDir(fd, path), nil
+}
+
+// openPath opens a directory, following symlinks. It appends "/." so that the
+// kernel rejects a non-directory without opening it, which would block on a FIFO.
+func openPath(path string) (int, error) {
+	if path == "" {
+		return -1, unix.ENOENT // matches open(2)
+	}
+	return retryFD(func() (int, error) {
+		return unix.Openat(unix.AT_FDCWD, path+"/.", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+	})
 }
 
 // rootError maps ENOTDIR to ErrNotPlain if the last component caused it.

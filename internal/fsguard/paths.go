@@ -2,8 +2,6 @@
 
 package fsguard
 
-import "golang.org/x/sys/unix"
-
 // Paths is like [OS] but resolves names by full path instead of relative to a
 // directory descriptor.
 //
@@ -16,9 +14,6 @@ func Paths() FS { return pathFS{} }
 type pathFS struct{ osFS }
 
 func (pathFS) OpenRoot(path string) (Dir, error) {
-	if path == "" {
-		return nil, wrap(OpOpenRoot, path, unix.ENOENT) // matches open(2)
-	}
 	d, err := openRoot(path)
 	if err != nil {
 		return nil, wrap(OpOpenRoot, path, rootError(path, err))
@@ -27,9 +22,7 @@ func (pathFS) OpenRoot(path string) (Dir, error) {
 }
 
 func openRoot(path string) (*pathDir, error) {
-	fd, err := retryFD(func() (int, error) {
-		return unix.Openat(unix.AT_FDCWD, path+"/.", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
-	})
+	fd, err := openPath(path)
 	if err != nil {
 		return nil, err
 	}

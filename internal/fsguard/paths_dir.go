@@ -2,15 +2,7 @@
 
 package fsguard
 
-import (
-	"cmp"
-	"math/rand/v2"
-	"os"
-	"slices"
-	"strconv"
-
-	"golang.org/x/sys/unix"
-)
+import "cmp"
 
 // A pathDir is a directory of Paths.
 type pathDir struct{ dirHandle }
@@ -78,68 +70,5 @@ func (d *pathDir) ReadDir() ([]string, error) {
 	if err != nil {
 		return nil, wrap(OpReadDir, d.name, err)
 	}
-	defer list.Close()
-	names, err := list.file.Readdirnames(-1)
-	if err != nil {
-		return nil, wrap(OpReadDir, d.name, err)
-	}
-	slices.Sort(names)
-	return names, nil
-}
-
-// WriteFile matches osDir.WriteFile. It cannot use renameio, which without a
-// root cleans the path and so misreads "symlink/..".
-func (d *pathDir) WriteFile(name string, data []byte) error {
-	return wrap(OpWriteFile, name, d.at(name, func(dirfd int, at string) error {
-		fd, temp, err := d.createTemp(name)
-		if err != nil {
-			return err
-		}
-		if err := writeAndClose(newDescriptor(fd, temp).file, data); err != nil {
-			_ = unix.Unlinkat(dirfd, temp, 0) // cleanup; err is the cause
-			return err
-		}
-		if err := replaceFile(dirfd, temp, at); err != nil {
-			_ = unix.Unlinkat(dirfd, temp, 0)
-			return err
-		}
-		return nil
-	}))
-}
-
-// writeAndClose writes and syncs data. It always closes f.
-func writeAndClose(f *os.File, data []byte) error {
-	if _, err := f.Write(data); err != nil {
-		_ = f.Close() // err is the cause
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		_ = f.Close()
-		return err
-	}
-	return f.Close()
-}
-
-func (d *pathDir) createTemp(name string) (fd int, temp string, err error) {
-	prefix := join(d.path, "."+name)
-	for range 10_000 {
-		temp = prefix + strconv.FormatInt(rand.Int64(), 10)
-		fd, err = createFile(unix.AT_FDCWD, temp)
-		if err != unix.EEXIST {
-			break
-		}
-	}
-	return fd, temp, err
-}
-
-// replaceFile renames temp to name. If name is a directory it returns EEXIST on
-// every system.
-func replaceFile(dirfd int, temp, name string) error {
-	err := unix.Renameat(dirfd, temp, dirfd, name)
-	if err != nil {
-		if info, lerr := lstatat(dirfd, name); lerr == nil && info.Mode.IsDir() {
-			return unix.EEXIST
-		}
-	}
-	return err
+	return d.readNames(list.descriptor)
 }

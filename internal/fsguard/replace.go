@@ -3,27 +3,70 @@
 package fsguard
 
 import (
-	"github.com/google/renameio/v2"
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"strings"
+
 	"golang.org/x/sys/unix"
 )
 
 // WriteFile syncs the content before the rename, so a crash leaves the old file
 // or the complete new one. Names over 235 bytes make the temporary name too
-// long (ENAMETOOLONG). renameio.WriteFile is avoided because it would copy the
-// old file's permissions.
-func (d *osDir) WriteFile(name string, data []byte) error {
-	return wrap(OpWriteFile, name, d.at(name, func(int, string) error {
-		temp, err := renameio.NewPendingFile(name,
-			renameio.WithRoot(d.root), renameio.WithStaticPermissions(fileMode))
+// long (ENAMETOOLONG).
+func (d *dirHandle) WriteFile(name string, data []byte) error {
+	return wrap(OpWriteFile, name, d.at(name, func(dirfd int, at string) error {
+		fd, temp, err := createTemp(dirfd, strings.TrimSuffix(at, name)+"."+name)
 		if err != nil {
 			return err
 		}
-		defer temp.Cleanup()
-		if _, err := temp.Write(data); err != nil {
+		if err := writeAndClose(newDescriptor(fd, temp).file, data); err != nil {
+			_ = unix.Unlinkat(dirfd, temp, 0) // cleanup; err is the cause
 			return err
 		}
-		return temp.CloseAtomicallyReplace()
+		if err := replaceFile(dirfd, temp, at); err != nil {
+			_ = unix.Unlinkat(dirfd, temp, 0)
+			return err
+		}
+		return nil
 	}))
+}
+
+// writeAndClose writes and syncs data. It always closes f.
+func writeAndClose(f *os.File, data []byte) error {
+	if _, err := f.Write(data); err != nil {
+		_ = f.Close() // err is the cause
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		_ = f.Close()
+		return err
+	}
+	return f.Close()
+}
+
+// createTemp creates a file whose name is prefix and a random number.
+func createTemp(dirfd int, prefix string) (fd int, temp string, err error) {
+	for range 10_000 {
+		temp = prefix + strconv.FormatInt(rand.Int64(), 10)
+		fd, err = createFile(dirfd, temp)
+		if err != unix.EEXIST {
+			break
+		}
+	}
+	return fd, temp, err
+}
+
+// replaceFile renames temp to name. If name is a directory it returns EEXIST on
+// every system.
+func replaceFile(dirfd int, temp, name string) error {
+	err := unix.Renameat(dirfd, temp, dirfd, name)
+	if err != nil {
+		if info, lerr := lstatat(dirfd, name); lerr == nil && info.Mode.IsDir() {
+			return unix.EEXIST
+		}
+	}
+	return err
 }
 
 // Remove unlinks a file. Unlike os.Root.Remove it never removes a directory.
