@@ -15,8 +15,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// LockWithin locks a store's root directory, which creation holds
-// while they run. If ctx ends first, the caller must close root.
+// LockWithin locks a store's root directory. Create holds that lock while it
+// runs. If ctx ends first, the caller must close root.
 func LockWithin(ctx context.Context, root fsguard.Dir, mode fsguard.LockMode) error {
 	if free, err := root.TryLock(mode); free || err != nil {
 		return LockError(err)

@@ -35,9 +35,9 @@ const (
 
 	recordsStart = `,"records":[` + "\n"
 
-	// MaxStateBytes limits state.json. Only a write buffer that cannot be
+	// maxStateBytes limits state.json. Only a write buffer that cannot be
 	// flushed, because the disk is full, comes near it.
-	MaxStateBytes = 64 << 20
+	maxStateBytes = 64 << 20
 )
 
 // identity is the content of format.json.

@@ -48,7 +48,7 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 		}
 		return nil, err
 	}
-	if err := CheckOwner(p.Namespace, allowUnsafe, readOnly); err != nil {
+	if err := checkOwner(p.Namespace, allowUnsafe, readOnly); err != nil {
 		return nil, err
 	}
 	p.Format, err = OpenFile(p.Namespace.Open, FormatFile)
@@ -105,12 +105,12 @@ func checkRoot(root fsguard.Dir, dir string, allowUnsafe, readOnly bool) error {
 	if space.Network {
 		return fmt.Errorf("%s is on %s, a network filesystem, where locks and syncs cannot be trusted: %w", dir, space.Type, ErrFilesystem)
 	}
-	return CheckOwner(root, allowUnsafe, readOnly)
+	return checkOwner(root, allowUnsafe, readOnly)
 }
 
-// CheckOwner refuses a directory that others may write and, unless readOnly is
+// checkOwner refuses a directory that others may write and, unless readOnly is
 // set, one that belongs to another user.
-func CheckOwner(d fsguard.Dir, allowUnsafe, readOnly bool) error {
+func checkOwner(d fsguard.Dir, allowUnsafe, readOnly bool) error {
 	if allowUnsafe {
 		return nil
 	}

@@ -74,7 +74,7 @@ func (p *PayloadReader) Open(object Token) (damage string, err error) {
 		return "", nil
 	}
 	p.Close()
-	file, err := OpenObject(p.Objects, object, PayloadFile)
+	file, err := openObject(p.Objects, object, PayloadFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return "its object is missing", nil
@@ -138,8 +138,8 @@ func ReadFull(f fsguard.File, b []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// OpenObject opens the file of an object for reading.
-func OpenObject(objects fsguard.Dir, name Token, file string) (fsguard.File, error) {
+// openObject opens the file of an object for reading.
+func openObject(objects fsguard.Dir, name Token, file string) (fsguard.File, error) {
 	d, err := objects.OpenDir(name.String())
 	if err != nil {
 		return nil, err
@@ -158,24 +158,18 @@ type Unsynced struct {
 // WriteObject creates an object. It is durable only after the caller has synced
 // its file, its directory and objects/.
 func WriteObject(objects fsguard.Dir, o Object) (u Unsynced, err error) {
-	u, err = CreateObject(objects, o.Name, o.File)
+	if err := objects.Mkdir(o.Name.String()); err != nil {
+		return u, err
+	}
+	u.Dir, err = objects.OpenDir(o.Name.String())
+	if err != nil {
+		return u, err
+	}
+	u.File, err = u.Dir.Create(o.File)
 	if err != nil {
 		return u, err
 	}
 	_, err = u.File.WriteAt(o.Data, 0)
-	return u, err
-}
-
-// CreateObject is like WriteObject, but leaves the file empty.
-func CreateObject(objects fsguard.Dir, name Token, file string) (u Unsynced, err error) {
-	if err := objects.Mkdir(name.String()); err != nil {
-		return u, err
-	}
-	u.Dir, err = objects.OpenDir(name.String())
-	if err != nil {
-		return u, err
-	}
-	u.File, err = u.Dir.Create(file)
 	return u, err
 }
 

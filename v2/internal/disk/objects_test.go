@@ -51,7 +51,7 @@ func TestPayloadReaderReadsAhead(t *testing.T) {
 			var want, got [][]byte
 			for i := range count {
 				payload := fmt.Appendf(nil, "1%0*d", size-1, i)
-				f.data = append(f.data, ArraySeparator(i))
+				f.data = append(f.data, arraySeparator(i))
 				refs = append(refs, &Ref{Offset: int64(len(f.data)), Size: size, Sum: Checksum(payload)})
 				f.data = append(f.data, payload...)
 				want = append(want, payload)

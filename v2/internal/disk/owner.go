@@ -14,7 +14,7 @@ import (
 
 type Owner = filestore.Owner
 
-// The lock file holds one owner record of recordSize bytes, always: an object,
+// The lock file holds one owner record of RecordSize bytes, always: an object,
 // padded with spaces, and a newline. A writer writes it before its transition and
 // blanks it after; see docs/format-v2.md.
 //

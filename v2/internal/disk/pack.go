@@ -91,7 +91,7 @@ func joinPayloads(name string, group []*core.Payload) []byte {
 		}
 		data = make([]byte, 0, size)
 		for i, p := range group {
-			data = append(append(data, ArraySeparator(i)), p.Data...)
+			data = append(append(data, arraySeparator(i)), p.Data...)
 		}
 		data = append(data, ']')
 	}
@@ -125,5 +125,5 @@ func AppendIndexObjects(objects []Object, list []index.Object) []Object {
 	return objects
 }
 
-// ArraySeparator returns the byte before element i of a JSON array.
-func ArraySeparator(i int) byte { return "[,"[min(i, 1)] }
+// arraySeparator returns the byte before element i of a JSON array.
+func arraySeparator(i int) byte { return "[,"[min(i, 1)] }

@@ -82,13 +82,13 @@ func NewIndexReader(objects func() fsguard.Dir) *index.Reader {
 		if !ok {
 			return nil, invalidObjectName(name)
 		}
-		return ReadIndexObject(objects(), object, offset, size)
+		return readIndexObject(objects(), object, offset, size)
 	}, decodeIndexRecord)
 }
 
-// ReadIndexObject reads a range of a segment or manifest.
-func ReadIndexObject(objects fsguard.Dir, name Token, offset, size int64) ([]byte, error) {
-	file, err := OpenObject(objects, name, IndexFile)
+// readIndexObject reads a range of a segment or manifest.
+func readIndexObject(objects fsguard.Dir, name Token, offset, size int64) ([]byte, error) {
+	file, err := openObject(objects, name, IndexFile)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", IndexPath(name.String()), AsUnsafe(err))
 	}

@@ -101,9 +101,9 @@ func ReadState(p *Handles, file fsguard.File, r *index.Reader) (*CachedState, er
 	if err != nil {
 		return nil, err
 	}
-	text, err := fsguard.ReadAll(file, MaxStateBytes)
+	text, err := fsguard.ReadAll(file, maxStateBytes)
 	if errors.Is(err, fsguard.ErrTooLong) {
-		return nil, &CorruptError{File: StateFile, Offset: MaxStateBytes, Reason: "too large to be a state file"}
+		return nil, &CorruptError{File: StateFile, Offset: maxStateBytes, Reason: "too large to be a state file"}
 	}
 	if err != nil {
 		return nil, err

@@ -23,7 +23,7 @@ func MustDump(t testing.TB, s *holdfast.Store) string {
 	return got
 }
 
-// OtherNamespace is the only non-default failed namespace that dumpStore lists.
+// OtherNamespace is the only non-default failed namespace that DumpStore lists.
 const OtherNamespace = "aside"
 
 // DumpStore describes a store without its tokens, revisions and probe queue.

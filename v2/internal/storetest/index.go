@@ -12,7 +12,7 @@ import (
 	"example.com/holdfast/v2/internal/index"
 )
 
-// Thresholds at which every commit flushes the write buffer. With alwaysCompact
+// Thresholds at which every commit flushes the write buffer. With AlwaysCompact
 // it also compacts, and five messages need a manifest.
 var (
 	AlwaysFlush   = index.Config{BufferBytes: 1, MaxBufferBytes: 1, BlockBytes: 300, SegmentBytes: 1 << 20, Fanout: 8, StepSegments: 12}

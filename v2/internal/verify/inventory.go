@@ -18,18 +18,18 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Inventory lists what the index of a snapshot refers to. It is incomplete if
+// inventory lists what the index of a snapshot refers to. It is incomplete if
 // Report has faults.
-type Inventory struct {
+type inventory struct {
 	Report     Report              // counts and index faults
 	Referenced map[disk.Token]bool // index and payload objects
 	Payloads   [][]Payload         // one list per object; sorted by token and offset
 }
 
 // readInventory checks the whole index. It reads no payload.
-func readInventory(ctx context.Context, snap *disk.Snapshot) (*Inventory, error) {
+func readInventory(ctx context.Context, snap *disk.Snapshot) (*inventory, error) {
 	st := snap.State
-	inv := &Inventory{Referenced: map[disk.Token]bool{}, Report: Report{
+	inv := &inventory{Referenced: map[disk.Token]bool{}, Report: Report{
 		Store: st.Store.String(), Revision: st.Revision, Confirmed: snap.Confirmed, Owner: snap.Owner,
 		Faults: []Fault{}, Orphaned: []Orphan{},
 	}}
@@ -51,7 +51,7 @@ func readInventory(ctx context.Context, snap *disk.Snapshot) (*Inventory, error)
 	return inv, nil
 }
 
-func (inv *Inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx) error {
+func (inv *inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx) error {
 	r := &inv.Report
 	indexObjects, err := snap.State.IndexObjects()
 	if err != nil {

@@ -58,7 +58,7 @@ type checker struct {
 }
 
 // checkPayloads reads every payload and returns the faults, sorted by message.
-func checkPayloads(ctx context.Context, objects fsguard.Dir, inv *Inventory, o Options) ([]Fault, error) {
+func checkPayloads(ctx context.Context, objects fsguard.Dir, inv *inventory, o Options) ([]Fault, error) {
 	c := &checker{objects: objects, progress: o.Progress, total: inv.Report.PayloadBytes}
 	workers := cmp.Or(o.Workers, min(runtime.GOMAXPROCS(0), defaultWorkers))
 	if c.total < largePayload {

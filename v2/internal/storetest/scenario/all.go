@@ -46,7 +46,7 @@ func withFailed(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 	}
 }
 
-// withDeadOwner extends withThree with the files of a writer that died in a
+// withDeadOwner extends WithThree with the files of a writer that died in a
 // commit.
 func withDeadOwner(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 	storetest.WithThree(t, d, s)

@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/v2/internal/storetest"
 )
 
-// withLittleGarbage is a smaller withGarbage for crash explorations.
+// withLittleGarbage is a smaller WithGarbage for crash explorations.
 func withLittleGarbage(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 	for _, m := range storetest.Smalls(7) {
 		_, err := s.Enqueue(t.Context(), "mail", m)

@@ -37,7 +37,7 @@ func adding(n int, ms ...filestore.Imported) Step {
 	})
 }
 
-// withImport extends withClaims with an open import that holds importFirst.
+// withImport extends WithClaims with an open import that holds ImportFirst.
 func withImport(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 	storetest.WithClaims(t, d, s)
 	storetest.MustImport(t, s, "mail", storetest.NamedToken("import"), storetest.ImportFirst...)

@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/v2/internal/storetest"
 )
 
-// withOverdue extends withThree with expired leases on b and c.
+// withOverdue extends WithThree with expired leases on b and c.
 func withOverdue(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 	storetest.WithThree(t, d, s)
 	p := d.Process()

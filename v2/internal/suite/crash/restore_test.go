@@ -268,7 +268,7 @@ func TestFaultBackup(t *testing.T) {
 	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
-// tinyCrashOptions is crashOptions with thresholds that put records in segments.
+// tinyCrashOptions has thresholds that put records in segments.
 func tinyCrashOptions(fsys fsguard.FS) *holdfast.Options {
 	o := storetest.SimOptions(fsys)
 	storetest.Seams(o).Index = index.TinyConfig
