@@ -1,5 +1,6 @@
 //go:build unix
 
-// Package outcome implements the commands that follow or steer one message:
-// outcome, children, cancel and run-now. Wait and enqueue share its [Query].
+// Package outcome implements the commands that follow or change a message:
+// outcome, children, cancel, run-now and forget. The commands wait and enqueue
+// share its [Query]. It imports inspect to find messages.
 package outcome
