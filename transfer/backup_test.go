@@ -226,6 +226,7 @@ func TestBackupFileOverwritesNothing(t *testing.T) {
 		dir + "/used": queue.ErrExists, dir + "/dangling": queue.ErrExists, dir + "/link": queue.ErrExists,
 		dir + "/link/new": queue.ErrInvalid, from.Dir() + "/new": queue.ErrInvalid,
 		dir + "/no/parent": fs.ErrNotExist, dir + "/crashed": nil,
+		dir + "/directory/": queue.ErrInvalid, "": queue.ErrInvalid,
 	} {
 		wantError(t, errOf(BackupFile(ctx, from, path, Options{})), want)
 	}

@@ -25,8 +25,12 @@ const partialSuffix = ".holdfast-partial"
 // On nil the file is durable. After an error or a crash, path is missing or holds
 // a complete backup. A crash may also leave path + ".holdfast-partial", which the
 // next backup to path removes. BackupFile returns queue.ErrExists if path exists
-// or another backup is writing it, and queue.ErrInvalid if it is inside the store.
+// or another backup is writing it, and queue.ErrInvalid if it ends in a slash or is
+// inside the store.
 func BackupFile(ctx context.Context, from queue.Store, path string, o Options) (BackupReport, error) {
+	if _, name := filepath.Split(path); name == "" {
+		return BackupReport{}, fmt.Errorf("%q has no file name: %w", path, queue.ErrInvalid)
+	}
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return BackupReport{}, err

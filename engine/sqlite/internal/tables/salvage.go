@@ -35,6 +35,9 @@ type Salvager struct {
 // version is unreadable.
 func (s Schema) NewSalvager(c Conn) (*Salvager, error) {
 	if _, err := objectNames(c); err != nil {
+		if text := err.Error(); strings.Contains(text, "unable to open database file") || strings.Contains(text, "readonly database") {
+			return nil, fmt.Errorf("SQLite needs to create files beside the database; copy it and any -wal file to a writable directory, and salvage the copy: %w", err)
+		}
 		return nil, fmt.Errorf(`the list of tables is unreadable; try ".recover" in the sqlite3 shell, and salvage its result: %w`, err)
 	}
 	version, err := StoredVersion(c)

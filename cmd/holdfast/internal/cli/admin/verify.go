@@ -51,6 +51,9 @@ prevented the check.`,
 				if !wasReadable(r) || slices.ContainsFunc(r.Faults, func(f filestore.Fault) bool { return f.Code == "index" }) {
 					return clierr.With(err, clierr.Details{Advice: clierr.Salvage})
 				}
+				if slices.ContainsFunc(r.Faults, func(f filestore.Fault) bool { return f.Code == "payload" }) {
+					return clierr.With(err, clierr.Details{Advice: payloadAdvice})
+				}
 				return err
 			}
 			return nil
@@ -59,6 +62,8 @@ prevented the check.`,
 	cmd.Flags().IntVar(&v.Workers, "workers", 0, "check `N` payloads at once, 1 to 64 (default: one per CPU, up to 8)")
 	return cmd
 }
+
+const payloadAdvice = "a damaged payload affects only its message: cancel or purge that, and send it again"
 
 func printReport(ctx context.Context, sess *session.Session, r filestore.Report) {
 	if sess.JSON {
@@ -171,7 +176,7 @@ func verifyDatabase(ctx context.Context, sess *session.Session) error {
 		return clierr.With(clierr.ErrFaults, clierr.Details{Advice: clierr.Salvage})
 	}
 	if !r.OK {
-		return clierr.ErrFaults
+		return clierr.With(clierr.ErrFaults, clierr.Details{Advice: payloadAdvice})
 	}
 	return nil
 }

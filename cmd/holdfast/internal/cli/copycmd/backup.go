@@ -111,7 +111,7 @@ func explainBackupError(err error, to string) error {
 		advice = "create the parent directory first"
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		advice = "choose a disk with more space"
-	case errors.Is(err, queue.ErrExists):
+	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrInvalid):
 		advice = "choose another file"
 	default:
 		advice = "choose another directory"

@@ -88,6 +88,9 @@ func TestSkipDamaged(t *testing.T) {
 	if err != nil || len(payloads) != 1 || os.WriteFile(payloads[0], []byte(`"wh0le"`), 0o600) != nil {
 		t.Fatal(payloads, err)
 	}
+	if got := s.Run("verify"); got.Code != clierr.ExitOperator || !strings.Contains(got.Err, "cancel or purge") {
+		t.Errorf("verify: %+v", got)
+	}
 	r := &clitest.Runner{T: t}
 	for _, args := range [][]string{
 		{"backup", filepath.Join(dir, "backup"), "--store", s.Dir},
@@ -99,6 +102,21 @@ func TestSkipDamaged(t *testing.T) {
 		}
 		if got := r.Run(append(args, "--skip-damaged")...); got.Code != 0 || !strings.Contains(got.Out, "skipped chat/m (pending)") {
 			t.Errorf("%s: %+v", args[0], got)
+		}
+	}
+}
+
+// Creating a file store on a full disk returns the errno, not queue.ErrFull.
+func TestFullDestinationAdvice(t *testing.T) {
+	for _, errno := range []error{syscall.ENOSPC, syscall.EDQUOT} {
+		for name, err := range map[string]error{
+			"restore": explainRestoreError(errno, "backup"),
+			"copy":    new(command).explain(errno, copyRemedies),
+			"salvage": new(command).explain(errno, salvageRemedies),
+		} {
+			if advice := clierr.DetailsOf(err).Advice; !strings.Contains(advice, "free some space") {
+				t.Errorf("%s, %v: advice is %q", name, errno, advice)
+			}
 		}
 	}
 }
@@ -123,13 +141,14 @@ func TestBackupWriteError(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
 	s.Must("init")
 	s.Must("enqueue", "mail", `"`+strings.Repeat("x", 200_000)+`"`)
-	whole := len(s.Must("backup", "-"))
+	// The length varies by up to 4 bytes, because the header's time has no trailing zeros.
+	nearEnd := len(s.Must("backup", "-")) - 5
 	for _, c := range []struct {
 		err        error
 		capacities []int
 		wantText   string
 	}{
-		{syscall.EPIPE, []int{0, 100, whole - 1}, "pipe"},
+		{syscall.EPIPE, []int{0, 100, nearEnd}, "pipe"},
 		{syscall.ENOSPC, []int{100}, "space"},
 	} {
 		for _, capacity := range c.capacities {

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -177,6 +178,8 @@ var copyRemedies = []remedy{
 	{queue.ErrNoStore, "check the URL"},
 	{queue.ErrNotEmpty, "choose a new location for --to"},
 	{queue.ErrFull, "free some space, then " + resume},
+	{syscall.ENOSPC, "free some space, then " + resume},
+	{syscall.EDQUOT, "free some space, then " + resume},
 	{queue.ErrUncertain, resume},
 	{queue.ErrUnavailable, resume},
 	{context.Canceled, resume},

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -86,7 +87,7 @@ func explainRestoreError(err error, from string) error {
 		d.Advice = "choose a new location with --store"
 	case errors.Is(err, transfer.ErrOpenImport):
 		d.Advice = "restore into a file store, abandon the import there, then use holdfast copy"
-	case errors.Is(err, queue.ErrFull):
+	case errors.Is(err, queue.ErrFull), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		d.Advice = "free some space, then " + again
 	case errors.Is(err, queue.ErrUncertain), errors.Is(err, queue.ErrUnavailable), clierr.Interrupted(err):
 		d.Advice = again

@@ -7,6 +7,7 @@ import (
 	"context"
 	"io/fs"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -144,6 +145,8 @@ var salvageRemedies = []remedy{
 	{queue.ErrNotEmpty, "choose a new location for --to"},
 	{fs.ErrExist, "move it away, or choose another path with --lost-and-found"},
 	{queue.ErrFull, "free some space, then " + startOver},
+	{syscall.ENOSPC, "free some space, then " + startOver},
+	{syscall.EDQUOT, "free some space, then " + startOver},
 	{queue.ErrUncertain, startOver},
 	{queue.ErrUnavailable, startOver},
 	{context.Canceled, startOver},
