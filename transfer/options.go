@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"cmp"
+	"os"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
@@ -27,12 +28,17 @@ type Options struct {
 	Progress func(phase Phase, done, total int64)
 
 	pageSize int // records per page; tests lower it
+
+	sync func(*os.File) error // for the lost-and-found file; tests replace it
 }
 
 func (o Options) withDefaults() Options {
 	o.pageSize = cmp.Or(o.pageSize, 500)
 	if o.Progress == nil {
 		o.Progress = func(Phase, int64, int64) {}
+	}
+	if o.sync == nil {
+		o.sync = (*os.File).Sync
 	}
 	return o
 }

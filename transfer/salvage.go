@@ -82,6 +82,7 @@ func Salvage(ctx context.Context, from queue.DamagedStore, to queue.Store, lostA
 	if lostAndFound == "" {
 		return SalvageReport{}, &queue.FieldError{Field: "lostAndFound", Reason: "is empty; give the path of a new file", Err: queue.ErrInvalid}
 	}
+	o = o.withDefaults()
 	dst, err := endpointOf(to)
 	if err != nil {
 		return SalvageReport{}, err
@@ -104,11 +105,11 @@ func Salvage(ctx context.Context, from queue.DamagedStore, to queue.Store, lostA
 		return SalvageReport{}, &SourceError{err}
 	}
 	// The file comes first, so that an open store implies a complete one.
-	lost, err := salvage.WriteLost(ctx, lostAndFound, src, result)
+	lost, err := salvage.WriteLost(ctx, lostAndFound, src, result, o.sync)
 	if err != nil {
 		return SalvageReport{}, err
 	}
-	_, err = load(ctx, salvageSource{src, result.Records, o.withDefaults().pageSize}, dst, o)
+	_, err = load(ctx, salvageSource{src, result.Records, o.pageSize}, dst, o)
 	if errors.Is(err, ErrInUse) { // the file is out of date, and would be in the way of the next run
 		err = errors.Join(err, os.Remove(lostAndFound))
 	}
@@ -121,7 +122,7 @@ func Salvage(ctx context.Context, from queue.DamagedStore, to queue.Store, lostA
 // closeIfNew marks a new destination before the source is read: an empty store
 // would look like the result.
 func closeIfNew(ctx context.Context, to endpoint, o Options) error {
-	d, err := newDestination(ctx, to, o.withDefaults())
+	d, err := newDestination(ctx, to, o)
 	switch {
 	case err != nil:
 		return err

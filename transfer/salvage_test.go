@@ -3,6 +3,7 @@
 package transfer
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"io/fs"
@@ -240,6 +241,59 @@ func TestInterruptedSalvageLeavesTheStoreClosed(t *testing.T) {
 	if got := must(to.Status(ctx, queue.StatusOptions{})).Queues["mail"].Pending; got != 15 {
 		t.Errorf("%d pending, want 15", got)
 	}
+}
+
+func TestLostAndFoundIsDurableBeforeTheStoreOpens(t *testing.T) {
+	from := newFileStore(t)
+	fill(from)
+	to := creator(t, "memory")()
+	dir := t.TempDir()
+	path := filepath.Join(dir, "lost")
+	for _, failing := range []string{path + ".partial", dir, ""} {
+		var synced []string
+		var content []byte // at the sync of the file
+		sync := func(file *os.File) error {
+			wantClosed(t, to)
+			synced = append(synced, file.Name())
+			if file.Name() != dir {
+				content = must(os.ReadFile(file.Name()))
+			} else if got := must(os.ReadFile(path)); len(got) == 0 || !bytes.Equal(got, content) {
+				t.Errorf("the file has %q, but %q was synced", got, content)
+			}
+			if file.Name() == failing {
+				return errKilled
+			}
+			return nil
+		}
+		source := damagedKeys{Source: openDamaged(t, from), gone: []string{"slot mail "}}
+		_, err := Salvage(ctx, source, to, path, Options{sync: sync})
+		if failing != "" {
+			wantError(t, err, errKilled)
+			wantClosed(t, to)
+		} else if want := []string{path + ".partial", dir}; err != nil || !slices.Equal(synced, want) {
+			t.Errorf("synced %q with error %v, want %q", synced, err, want)
+		}
+	}
+}
+
+// SQLite can lose a row without a trace, and with it an unfinished clear.
+func TestSalvageDoubtsMessagesOfAQueueWithoutARecord(t *testing.T) {
+	from := newFileStore(t)
+	enqueue(from, "q", "a", "", 0)
+	source := traceless{damagedKeys{Source: openDamaged(t, from), gone: []string{"queue q"}}}
+	r := must(Salvage(ctx, source, creator(t, "file")(), filepath.Join(t.TempDir(), "lost"), Options{}))
+	if r.Proven.Pending != 0 || r.Doubtful != 1 {
+		t.Errorf("report: %+v", r)
+	}
+}
+
+// traceless is a source that does not know which records are gone.
+type traceless struct{ salvage.Source }
+
+func (s traceless) Read(ctx context.Context) (*salvage.Remains, error) {
+	r := must(s.Source.Read(ctx))
+	r.Unknown = nil
+	return r, nil
 }
 
 func TestSalvageRefusals(t *testing.T) {

@@ -17,8 +17,9 @@ import (
 
 // WriteLost writes the lost-and-found file, which is durable on return, and counts
 // its contents. The file appears complete or not at all. An existing one must be
-// empty, or be what an interrupted run has written.
-func WriteLost(ctx context.Context, path string, from Source, r *Result) (map[Kind]int64, error) {
+// empty, or be what an interrupted run has written. sync is (*os.File).Sync,
+// except in tests.
+func WriteLost(ctx context.Context, path string, from Source, r *Result, sync func(*os.File) error) (map[Kind]int64, error) {
 	temp := path + ".partial"
 	_ = os.Remove(temp) // from an interrupted run; the next call reports a failure
 	file, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -33,7 +34,7 @@ func WriteLost(ctx context.Context, path string, from Source, r *Result) (map[Ki
 	if err != nil {
 		return nil, err
 	}
-	if err := file.Sync(); err != nil {
+	if err := sync(file); err != nil {
 		return nil, err
 	}
 	if err := checkReplaceable(path, hash.Sum(nil)); err != nil {
@@ -47,7 +48,7 @@ func WriteLost(ctx context.Context, path string, from Source, r *Result) (map[Ki
 		return nil, err
 	}
 	defer dir.Close() // read-only
-	return counts, dir.Sync()
+	return counts, sync(dir)
 }
 
 func writeLines(ctx context.Context, w io.Writer, from Source, r *Result) (map[Kind]int64, error) {

@@ -288,7 +288,7 @@ func (b *builder) judge(m *message) {
 		m.doubt = ""
 	case finished:
 		m.doubt = conflictDoubt
-	case b.isUnknown(core.QueueKey(m.queue)):
+	case b.proven[core.QueueKey(m.queue)] == nil: // every message has one
 		m.doubt = cmp.Or(m.doubt, queueDoubt)
 	case mayBeCancelled && m.State.Live():
 		m.doubt = cmp.Or(m.doubt, flowDoubt)

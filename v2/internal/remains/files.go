@@ -7,6 +7,8 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
+	"slices"
 	"syscall"
 
 	"example.com/holdfast/internal/fsguard"
@@ -78,9 +80,25 @@ func (s *Source) readObject(ctx context.Context, object, name string) ([]byte, e
 	return readFile(dir, name)
 }
 
-func (s *Source) objectNames() ([]string, error) {
-	if s.objects == nil {
+// list returns the names in a directory. It reports a damaged one, whose files can
+// often still be opened by name.
+func (s *Source) list(dir fsguard.Dir, name string) ([]string, error) {
+	if dir == nil {
 		return nil, nil
 	}
-	return s.objects.ReadDir()
+	names, err := dir.ReadDir()
+	if isDamage(err) {
+		s.report(name, "it cannot be listed, so files that no record names are left out: "+err.Error())
+		return nil, nil
+	}
+	return names, err
+}
+
+// objectNames returns the sorted names of the objects that Read has met.
+func (s *Source) objectNames() []string {
+	names := slices.Clone(s.listed)
+	names = slices.AppendSeq(names, maps.Keys(s.packed))
+	names = slices.AppendSeq(names, maps.Keys(s.badIndex))
+	slices.Sort(names)
+	return slices.Compact(names)
 }

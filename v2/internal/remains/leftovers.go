@@ -28,11 +28,7 @@ func (s *Source) Leftovers(ctx context.Context, used []*core.Payload, found func
 	for _, p := range used {
 		usedIn[p.Object] = append(usedIn[p.Object], *p)
 	}
-	objects, err := s.objectNames()
-	if err != nil {
-		return err
-	}
-	for _, object := range objects {
+	for _, object := range s.objectNames() {
 		segment, err := s.readObject(ctx, object, disk.IndexFile)
 		if err != nil {
 			return err

@@ -33,6 +33,7 @@ type Source struct {
 	state       []byte // the content of state.json; nil if it is missing
 	stateDamage string
 	damage      []string
+	listed      []string                  // the names in objects
 	badIndex    map[string]string         // the reason, by object
 	badPayloads map[string][]core.Payload // by object
 	packed      map[string]bool           // by object, if a record shows whether it has several payloads
@@ -86,7 +87,7 @@ func (s *Source) checkHolders() error {
 	}
 	defer holders.Close() // read-only
 	names, err := holders.ReadDir()
-	if err != nil {
+	if err != nil && !isDamage(err) {
 		return err
 	}
 	for _, name := range names {
@@ -109,6 +110,10 @@ func (s *Source) report(file, reason string) { s.damage = append(s.damage, file+
 func (s *Source) Read(ctx context.Context) (*salvage.Remains, error) {
 	reader := disk.NewIndexReader(func() fsguard.Dir { return s.objects })
 	id, tree, err := s.readState(reader)
+	if err != nil {
+		return nil, err
+	}
+	s.listed, err = s.list(s.objects, disk.ObjectsDir)
 	if err != nil {
 		return nil, err
 	}
@@ -138,6 +143,9 @@ func (s *Source) Read(ctx context.Context) (*salvage.Remains, error) {
 	for _, r := range survey.Proven {
 		if r.Key == core.CopyKey {
 			return nil, core.ErrCopying
+		}
+		if q, _ := r.Value.(core.Queue); q.Import.Token != "" && q.Removal == "" {
+			s.report(r.Key, "a v1 import was unfinished, so some messages may be only in the v1 directory")
 		}
 	}
 	return &salvage.Remains{
@@ -209,11 +217,7 @@ const trailerStart = `],"sum":`
 // addUnreferenced adds the records of temporary files and unreferenced segments.
 // They prove nothing, but may be all that is left of a message.
 func (s *Source) addUnreferenced(ctx context.Context, survey *index.Survey) error {
-	objects, err := s.objectNames()
-	if err != nil {
-		return err
-	}
-	for _, object := range objects {
+	for _, object := range s.listed {
 		if survey.Objects[object] {
 			continue
 		}
@@ -223,7 +227,7 @@ func (s *Source) addUnreferenced(ctx context.Context, survey *index.Survey) erro
 		}
 		survey.AddLoose(text)
 	}
-	names, err := s.namespace.ReadDir()
+	names, err := s.list(s.namespace, disk.NamespaceDir)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
@@ -122,6 +123,32 @@ func TestReadErrors(t *testing.T) {
 	if _, _, err := intoMemory(t, dir, failing(syscall.ENOMEM)); !errors.Is(err, syscall.ENOMEM) {
 		t.Errorf("an error that is not damage: got %v", err)
 	}
+}
+
+func TestUnreadableDirectories(t *testing.T) {
+	dir := filled(t, 3)
+	listing := func(op fsguard.Op, _ string) bool { return op == fsguard.OpReadDir }
+	o := storetest.Options(seam.Options{FS: faultfs.Wrap(fsguard.OS(), faultfs.FailMatching(listing, syscall.EIO, 100))})
+	if r, _, err := intoMemory(t, dir, o); err != nil || r.Proven.Pending != 3 || len(r.Damage) != 1 {
+		t.Errorf("with an intact state: %+v, %v", r, err)
+	}
+	editFile(filesByKind(dir)["state"][0], func(data []byte) { copy(data[bytes.Index(data, []byte(`["slot q `)):], "lost") })
+	if r, _, err := intoMemory(t, dir, o); err != nil || r.Doubtful != 2 || r.Lost.Payloads != 1 {
+		t.Errorf("with a lost record: %+v, %v", r, err)
+	}
+}
+
+func TestUnfinishedImportIsReported(t *testing.T) {
+	dir := filled(t, 1)
+	s := must(holdfast.Open(ctx, dir, nil))
+	must(filestore.Of(s).OpenImport(ctx, "q", filestore.NewImportToken()))
+	check(s.Close())
+	r, to, err := intoMemory(t, dir, nil)
+	check(err)
+	if r.Proven.Pending != 1 || len(r.Damage) != 1 || !strings.Contains(r.Damage[0], "import") {
+		t.Errorf("report: %+v", r)
+	}
+	must(to.Enqueue(ctx, "q", queue.Message{Payload: []byte("1")}))
 }
 
 func TestRunningConsumerIsRefused(t *testing.T) {
