@@ -198,6 +198,20 @@ func TestCopyKeepsATimedPauseAndExceedsTheCap(t *testing.T) {
 	})
 }
 
+// The messages and their queue's record arrive in different commits.
+func TestCopiedMessagesHaveNotWaited(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		from, to := memory.New(nil), create()
+		must(from.EnqueueBatch(ctx, "mail", slices.Repeat([]queue.Message{{Payload: []byte("1")}}, 20)))
+		must(copyStore(ctx, side(from), side(to), small))
+		for _, f := range must(to.Health(ctx, queue.HealthOptions{MaxWait: 1000 * time.Hour})).Findings {
+			if f.Queue == "mail" {
+				t.Errorf("got the finding %+v", f)
+			}
+		}
+	})
+}
+
 func TestUnfinishedRemovalInSource(t *testing.T) {
 	forEngines(t, func(t *testing.T, create func() store) {
 		// Build the state that a crash after the removals' first commits leaves.

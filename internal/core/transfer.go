@@ -299,6 +299,7 @@ func (tx *Tx) importRecord(key string, record any) {
 		q := tx.queue(name)
 		r, ok := record.(Queue)
 		r.Counts = q.Counts
+		r.WaitingSince = q.WaitingSince // set when its first ready message was imported
 		q.Queue = r
 		q.deleted = !ok
 		if ok && q.stored == nil { // save would skip a record that is all zero

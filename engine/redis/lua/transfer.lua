@@ -113,7 +113,7 @@ function tx.importRecord(key, r)
   elseif kind == 'queue' then
     local q = tx.queue(name)
     for field, value in pairs(r or {}) do
-      if field ~= 'Counts' then q[field] = value end
+      if field ~= 'Counts' and field ~= 'WaitingSince' then q[field] = value end
     end
     q.touched, q.deleted = true, not r
   elseif kind == 'fence' then
