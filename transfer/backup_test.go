@@ -79,7 +79,7 @@ func TestEveryFieldIsBackedUp(t *testing.T) {
 	}
 }
 
-// Work goes on between the pages of a backup, and none of it is in the backup.
+// Changes that are committed while a backup is being written are not in it.
 func TestBackupIsOneSnapshot(t *testing.T) {
 	for _, engine := range []string{"memory", "file", "sqlite"} {
 		t.Run(engine, func(t *testing.T) {

@@ -20,7 +20,8 @@ import (
 
 var doomed = []byte(`"doomed"`)
 
-// fillDoomed puts the payload doomed in each place that other records depend on.
+// fillDoomed fills s with messages that other records depend on, and gives them
+// the payload doomed, which the tests then damage.
 func fillDoomed(s store) store {
 	add := func(name string, m queue.Message) { must(s.Enqueue(ctx, name, m)) }
 	flow := func(id string, payload []byte, optional bool, children ...queue.Flow) queue.Flow {

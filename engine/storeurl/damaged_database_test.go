@@ -110,7 +110,8 @@ func salvageURL(t *testing.T, url string) (out salvaged) {
 	return out
 }
 
-// want checks which messages are missing, what the report says, and what was kept.
+// want checks the messages that the new store lacks, the damage that the report
+// names, and the contents of the lost-and-found file.
 func (s salvaged) want(t *testing.T, missing []string, damage string, kept ...string) {
 	t.Helper()
 	if !slices.Equal(s.missing, missing) {

@@ -169,7 +169,7 @@ type remedy struct {
 	advice string
 }
 
-var copyRemedies = []remedy{
+var copyRemedies = append([]remedy{
 	{transfer.ErrSourceChanged, "stop all clients of the source, then run the command again with --restart"},
 	{transfer.ErrMismatch, "the destination is not usable; run the command again with --restart"},
 	{transfer.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
@@ -177,12 +177,19 @@ var copyRemedies = []remedy{
 	{queue.ErrDamaged, skipAdvice},
 	{queue.ErrNoStore, "check the URL"},
 	{queue.ErrNotEmpty, "choose a new location for --to"},
-	{queue.ErrFull, "free some space, then " + resume},
-	{syscall.ENOSPC, "free some space, then " + resume},
-	{syscall.EDQUOT, "free some space, then " + resume},
-	{queue.ErrUncertain, resume},
-	{queue.ErrUnavailable, resume},
-	{context.Canceled, resume},
+}, interruptionRemedies(resume)...)
+
+// interruptionRemedies returns the advice for errors after which the command can
+// be repeated. again says how to repeat it.
+func interruptionRemedies(again string) []remedy {
+	return []remedy{
+		{queue.ErrFull, "free some space, then " + again},
+		{syscall.ENOSPC, "free some space, then " + again},
+		{syscall.EDQUOT, "free some space, then " + again},
+		{queue.ErrUncertain, again},
+		{queue.ErrUnavailable, again},
+		{context.Canceled, again},
+	}
 }
 
 // explain attributes err to one of the stores and adds a remedy.

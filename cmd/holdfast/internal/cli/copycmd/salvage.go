@@ -7,7 +7,6 @@ import (
 	"context"
 	"io/fs"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -135,7 +134,7 @@ func (c *command) printSalvage(r transfer.SalvageReport, lost string) {
 
 const startOver = "run the same command again"
 
-var salvageRemedies = []remedy{
+var salvageRemedies = append([]remedy{
 	{transfer.ErrInUse, "stop all clients of the source, then " + startOver},
 	{transfer.ErrMismatch, "the destination is not usable; check its disk, then " + startOver},
 	{core.ErrCopying, "salvage the store that it was being filled from"},
@@ -144,10 +143,4 @@ var salvageRemedies = []remedy{
 	{queue.ErrNoStore, "check the URL"},
 	{queue.ErrNotEmpty, "choose a new location for --to"},
 	{fs.ErrExist, "move it away, or choose another path with --lost-and-found"},
-	{queue.ErrFull, "free some space, then " + startOver},
-	{syscall.ENOSPC, "free some space, then " + startOver},
-	{syscall.EDQUOT, "free some space, then " + startOver},
-	{queue.ErrUncertain, startOver},
-	{queue.ErrUnavailable, startOver},
-	{context.Canceled, startOver},
-}
+}, interruptionRemedies(startOver)...)
