@@ -40,7 +40,7 @@ type copier struct {
 
 func copyStore(ctx context.Context, from, to endpoint, o Options) (report Report, err error) {
 	if from.id == to.id {
-		return Report{}, fmt.Errorf("the source and the destination are the same store, %s: %w", from.id, queue.ErrInvalid)
+		return Report{}, sameStoreError(from.id)
 	}
 	c := &copier{Options: o.withDefaults(), fromID: from.id}
 	c.from, err = newStoreSource(ctx, from, c.Options)

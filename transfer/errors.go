@@ -2,8 +2,10 @@ package transfer
 
 import (
 	"errors"
+	"fmt"
 
 	"example.com/holdfast/internal/backupstream"
+	"example.com/holdfast/queue"
 )
 
 // Errors about the source. They are wrapped in a [SourceError].
@@ -34,3 +36,7 @@ type SourceError struct{ Err error }
 
 func (e *SourceError) Error() string { return e.Err.Error() }
 func (e *SourceError) Unwrap() error { return e.Err }
+
+func sameStoreError(id string) error {
+	return fmt.Errorf("the source and the destination are the same store, %s: %w", id, queue.ErrInvalid)
+}

@@ -87,15 +87,19 @@ func Salvage(ctx context.Context, from queue.DamagedStore, to queue.Store, lostA
 	if err != nil {
 		return SalvageReport{}, err
 	}
+	id, err := src.StoreID(ctx)
+	if err != nil {
+		return SalvageReport{}, &SourceError{err}
+	}
+	if id == dst.id {
+		return SalvageReport{}, sameStoreError(id)
+	}
 	if err := closeIfNew(ctx, dst, o); err != nil {
 		return SalvageReport{}, err
 	}
 	remains, err := src.Read(ctx)
 	if err != nil {
 		return SalvageReport{}, &SourceError{err}
-	}
-	if remains.StoreID == dst.id {
-		return SalvageReport{}, fmt.Errorf("the source and the destination are the same store, %s: %w", dst.id, queue.ErrInvalid)
 	}
 	if err := salvage.CheckOutside("lostAndFound", lostAndFound, remains.Path); err != nil {
 		return SalvageReport{}, err

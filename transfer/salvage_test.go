@@ -307,7 +307,9 @@ func TestSalvageRefusals(t *testing.T) {
 		return errOf(Salvage(ctx, openDamaged(t, from), to, filepath.Join(dir, name), Options{}))
 	}
 	wantError(t, errOf(Salvage(ctx, from, create(), filepath.Join(dir, "lost"), Options{})), queue.ErrInvalid)
-	wantError(t, try(from, "lost"), queue.ErrNotEmpty)
+	used := create()
+	fill(used)
+	wantError(t, try(used, "lost"), queue.ErrNotEmpty)
 	wantError(t, try(create(), "taken"), fs.ErrExist)
 	wantError(t, try(create(), "link/lost"), queue.ErrInvalid)
 

@@ -22,6 +22,10 @@ import (
 	"example.com/holdfast/v2/internal/storetest"
 )
 
+// garbage is the number of orphans that storetest.WithGarbage leaves on a simulated
+// disk.
+const garbage = 4
+
 // Collect deletes exactly the unreferenced objects and temporary files.
 func TestCollect(t *testing.T) {
 	_, s, w := storetest.SimFixture(t, storetest.WithGarbage)

@@ -43,9 +43,9 @@
 // One loop owns all state. Each of up to Concurrency handlers has a goroutine.
 // The loop runs one store change at a time in the background, so that a slow
 // disk delays no timer. Results that arrive meanwhile share the next commit.
-// While nothing is due, another goroutine blocks in WaitDue. An idle worker
-// does not poll for messages. Handlers that have run for 250 ms share one
-// WaitCancelled call. A long Reap continues beside the other calls.
+// While nothing is due, another goroutine blocks in WaitDue, so an idle worker
+// makes no claims. Handlers that have run for 250 ms share one WaitCancelled
+// call. A long Reap continues beside the other calls.
 //
 // A panic in a goroutine that a handler started cannot be recovered and ends
 // the program. Its messages are then reaped like those of any dead worker.

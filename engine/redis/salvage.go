@@ -73,12 +73,14 @@ func (s *salvageSource) scan(ctx context.Context, call string) (map[string]strin
 	}
 }
 
+func (s *salvageSource) StoreID(context.Context) (string, error) { return s.state.ID, nil }
+
 func (s *salvageSource) Read(ctx context.Context) (*salvage.Remains, error) {
 	fields, err := s.scan(ctx, "salvageRecords")
 	if err != nil {
 		return nil, err
 	}
-	remains := &salvage.Remains{StoreID: s.state.ID, Damage: s.state.damage()}
+	remains := &salvage.Remains{Damage: s.state.damage()}
 	if s.state.Fence != 0 {
 		remains.Records = append(remains.Records, core.Record{Key: core.FenceKey, Value: s.state.Fence})
 	}

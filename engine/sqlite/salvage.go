@@ -77,6 +77,12 @@ func (s *salvageSource) start(ctx context.Context) (err error) {
 	return err
 }
 
+func (s *salvageSource) StoreID(ctx context.Context) (string, error) {
+	s.conn.interrupt = ctx
+	header, err := s.salvager.Header()
+	return header.ID, err
+}
+
 func (s *salvageSource) Read(ctx context.Context) (*salvage.Remains, error) {
 	s.conn.interrupt = ctx
 	remains, err := s.salvager.Read()

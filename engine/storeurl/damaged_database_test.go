@@ -157,6 +157,30 @@ func wantInUse(t *testing.T, url string) {
 	}
 }
 
+// An empty store passes for a new destination, and must not be closed as one.
+func TestSalvageIntoItself(t *testing.T) {
+	for name, url := range map[string]func(*testing.T) string{
+		"file":   func(t *testing.T) string { return filepath.Join(t.TempDir(), "store") },
+		"sqlite": func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "store") },
+		"redis":  func(t *testing.T) string { return redistest.Start(t, redistest.Options{}).URL("s") + "&timeout=2m" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, url := t.Context(), url(t)
+			s, err := storeurl.Create(ctx, url, nil)
+			noError(t, err)
+			defer s.Close()
+			from, err := storeurl.OpenDamaged(ctx, url, nil)
+			noError(t, err)
+			defer from.Close()
+			_, err = transfer.Salvage(ctx, from, s, filepath.Join(t.TempDir(), "lost"), transfer.Options{})
+			if !errors.Is(err, queue.ErrInvalid) {
+				t.Errorf("got %v, want ErrInvalid", err)
+			}
+			noError(t, onlyError(s.Enqueue(ctx, "mail", queue.Message{Payload: []byte("1")})))
+		})
+	}
+}
+
 func TestSalvageRedis(t *testing.T) {
 	server := redistest.Start(t, redistest.Options{Config: []string{"appendfsync no"}})
 	newStore := func(t *testing.T, script string) (url string) {

@@ -15,6 +15,7 @@
 //
 // The package avoids system calls that Android forbids to apps: openat2,
 // faccessat2, statx and fchmodat2 (and therefore os.Root.Chmod). The exception
-// is [Dir].Link, which SELinux denies there with EACCES. Only v1's hard-link
-// route calls it, for compatibility with other implementations.
+// is [Dir].Link, which SELinux denies there with EACCES. v2 never calls it.
+// v1's hard-link route does, for compatibility with other implementations. The
+// doctor command tests for it, and package emptyfile uses it as a last resort.
 package fsguard

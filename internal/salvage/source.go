@@ -14,11 +14,15 @@ import (
 var ErrInUse = errors.New("the source is in use")
 
 // A Source reads a store that may be too damaged to open. It never writes to it.
-// Its methods are called from one goroutine, Read first and only once.
+// Its methods are called from one goroutine: StoreID, then Read once, then the rest.
 //
 // Damage is not an error. An error means that reading might succeed later, and
 // ends the salvage.
 type Source interface {
+	// StoreID returns the store's ID, or "" if that is unreadable. Such a store
+	// cannot be opened.
+	StoreID(ctx context.Context) (string, error)
+
 	// Read returns the primary records that can still be read. It returns
 	// core.ErrCopying for an unfinished copy.
 	Read(ctx context.Context) (*Remains, error)
@@ -39,8 +43,7 @@ type Source interface {
 
 // Remains is what a Source has found.
 type Remains struct {
-	StoreID string // empty if it is unknown
-	Path    string // of the directory or database; empty if there is none
+	Path string // of the directory or database; empty if there is none
 
 	// Records holds the current value of each key that can be read, in any order,
 	// as core.Decode returns it. Derived tables may be left out. Counts, and

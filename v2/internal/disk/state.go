@@ -129,18 +129,6 @@ func IndexError(err error) error {
 	return err
 }
 
-// Manifests returns the sizes of the index manifests. It reads no object.
-func (st *State) Manifests() map[Token]int64 {
-	sizes := map[Token]int64{}
-	for _, l := range st.Tree.Levels() {
-		if m := l.Manifest; m != nil {
-			name, _ := ParseToken(m.Object) // an invalid name fails when it is read
-			sizes[name] = m.Size
-		}
-	}
-	return sizes
-}
-
 // HasLease returns a function that reports whether a holder may still have a lease.
 // If the leases cannot be read, every holder may.
 func (st *State) HasLease() func(Token) bool {

@@ -106,10 +106,23 @@ func (s *Source) checkHolders() error {
 
 func (s *Source) report(file, reason string) { s.damage = append(s.damage, file+": "+reason) }
 
+// StoreID implements salvage.Source.
+func (s *Source) StoreID(context.Context) (string, error) {
+	format, err := readFile(s.namespace, disk.FormatFile)
+	if err != nil {
+		return "", err
+	}
+	id, err := disk.DecodeFormat(format)
+	if err != nil {
+		return "", nil // Read reports it
+	}
+	return id.String(), nil
+}
+
 // Read implements salvage.Source.
 func (s *Source) Read(ctx context.Context) (*salvage.Remains, error) {
 	reader := disk.NewIndexReader(func() fsguard.Dir { return s.objects })
-	id, tree, err := s.readState(reader)
+	tree, err := s.readState(reader)
 	if err != nil {
 		return nil, err
 	}
@@ -149,46 +162,43 @@ func (s *Source) Read(ctx context.Context) (*salvage.Remains, error) {
 		}
 	}
 	return &salvage.Remains{
-		StoreID: id, Path: s.path, Unknown: survey.Unknown, Damage: s.damage,
+		Path: s.path, Unknown: survey.Unknown, Damage: s.damage,
 		Records: s.records(survey.Proven), Doubtful: s.records(survey.Doubtful),
 	}, nil
 }
 
-// readState returns the store's ID if it is known, and its index if state.json is
-// intact.
-func (s *Source) readState(reader *index.Reader) (id string, tree *index.Tree, err error) {
+// readState returns the index, or nil if state.json is damaged.
+func (s *Source) readState(reader *index.Reader) (*index.Tree, error) {
 	format, err := readFile(s.namespace, disk.FormatFile)
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
-	store, formatErr := disk.DecodeFormat(format)
-	if formatErr == nil {
-		id = store.String()
-	} else {
+	_, formatErr := disk.DecodeFormat(format)
+	if formatErr != nil {
 		s.report(disk.FormatFile, reasonOf(format, formatErr))
 	}
 	s.state, err = readFile(s.namespace, disk.StateFile)
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
 	st, err := disk.DecodeState(s.state, reader)
 	if err == nil {
-		return st.Store.String(), st.Tree, nil
+		return st.Tree, nil
 	}
 	// A flipped bit can look like another version, but not with a valid checksum.
 	body, sum, found := cutTrailer(s.state)
 	if errors.Is(err, queue.ErrVersion) && (!found || disk.Checksum(body) == sum) {
-		return "", nil, err
+		return nil, err
 	}
 	if errors.Is(formatErr, queue.ErrVersion) {
-		return "", nil, formatErr
+		return nil, formatErr
 	}
 	s.stateDamage = reasonOf(s.state, err)
 	if errors.Is(err, queue.ErrVersion) {
 		s.stateDamage = "the checksum does not match"
 	}
 	s.report(disk.StateFile, s.stateDamage)
-	return id, nil, nil
+	return nil, nil
 }
 
 func reasonOf(content []byte, err error) string {

@@ -104,7 +104,7 @@ func (c *Conn) checkAfter(t *topic, delay time.Duration) {
 		if !t.subscribed {
 			t.wakeAll() // no hand-over would reach the others
 		} else if len(t.waiters) > 0 {
-			signal(t.waiters[0].wake)
+			t.waiters[0].signal()
 		}
 	})
 }
@@ -121,7 +121,7 @@ func (c *Conn) calledOn(t *topic, message string) {
 		return
 	}
 	for _, w := range t.waiters {
-		if count > 0 && signal(w.wake) {
+		if count > 0 && w.signal() {
 			count--
 		}
 	}

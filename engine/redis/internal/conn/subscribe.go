@@ -223,7 +223,7 @@ func (c *Conn) unsubscribed() {
 
 func (t *topic) wakeAll() {
 	for _, w := range t.waiters {
-		signal(w.wake)
+		w.signal()
 	}
 }
 
@@ -244,7 +244,7 @@ func (c *Conn) pushed(l *listener, words []string) {
 	case words[0] == "smessage":
 		for _, w := range t.waiters {
 			if len(w.wake) == 0 && (w.match == nil || w.match(words[2])) {
-				signal(w.wake)
+				w.signal()
 			}
 		}
 	}

@@ -34,6 +34,12 @@ type waiter struct {
 	parked atomic.Bool
 }
 
+// signal wakes w, and returns false if a wake-up was pending already.
+func (w *waiter) signal() bool {
+	w.parked.Store(false) // now, because its goroutine may not run for a while
+	return signal(w.wake)
+}
+
 // Wait calls check until it returns done or an error: at the start, after each
 // notification about one of the topics that match accepts (nil accepts all), after
 // again if that is positive, and at each poll. match must not block.
@@ -120,7 +126,7 @@ func (c *Conn) join(w *waiter, names []string, lines bool) (timer <-chan time.Ti
 		w.topics = append(w.topics, t)
 	}
 	if w.subscribed() || c.subs.listener == nil {
-		signal(w.wake)
+		w.signal()
 		return nil, nil
 	}
 	signal(c.subs.changed)

@@ -93,7 +93,7 @@ func (s *Salvager) Read() (*salvage.Remains, error) {
 			return nil, err
 		}
 	}
-	remains := &salvage.Remains{StoreID: s.header.ID, Damage: s.damage}
+	remains := &salvage.Remains{Damage: s.damage}
 	for _, key := range slices.Sorted(maps.Keys(s.records)) {
 		remains.Records = append(remains.Records, core.Record{Key: key, Value: s.records[key]})
 	}
@@ -342,11 +342,19 @@ func (s *Salvager) payloadIDs() (map[int64]bool, error) {
 	return ids, nil
 }
 
-func (s *Salvager) Unchanged() error {
+// Header returns the current header, or zero if it is damaged. Then no program can
+// commit.
+func (s *Salvager) Header() (Header, error) {
 	header, err := ReadHeader(s.conn)
-	if damaged(err) { // then no program can commit
-		header = Header{}
-	} else if err != nil {
+	if damaged(err) {
+		return Header{}, nil
+	}
+	return header, err
+}
+
+func (s *Salvager) Unchanged() error {
+	header, err := s.Header()
+	if err != nil {
 		return err
 	}
 	if header != s.header {

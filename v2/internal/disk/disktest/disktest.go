@@ -108,7 +108,7 @@ func Flush(t testing.TB, dir string) (manifest, segment string) {
 			name := disk.IndexPath(o.Name.String())
 			path := filepath.Join(dir, name)
 			Must(t, os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, o.Data, 0o600))
-			if st.Manifests()[o.Name] > 0 {
+			if isManifest(st, o.Name) {
 				manifest = name
 			} else {
 				segment = name
@@ -146,4 +146,13 @@ func ExampleFiles(t testing.TB, root string) map[string][]byte {
 		files[string(m[1])] = m[2]
 	}
 	return files
+}
+
+func isManifest(st *disk.State, object disk.Token) bool {
+	for _, l := range st.Tree.Levels() {
+		if l.Manifest != nil && l.Manifest.Object == object.String() {
+			return true
+		}
+	}
+	return false
 }
