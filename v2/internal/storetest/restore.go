@@ -11,12 +11,18 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// Restore restores a backup into dir as the command does.
-func Restore(ctx context.Context, backup io.Reader, dir string, o *holdfast.Options) error {
+// OpenForRestore opens or creates the destination of a transfer as the command does.
+func OpenForRestore(ctx context.Context, dir string, o *holdfast.Options) (*holdfast.Store, error) {
 	s, err := holdfast.OpenOrCreate(transfer.ForRestore(ctx), dir, o)
 	if errors.Is(err, holdfast.ErrInterruptedInit) {
-		s, err = holdfast.ResumeCreate(transfer.ForRestore(ctx), dir, o)
+		return holdfast.ResumeCreate(transfer.ForRestore(ctx), dir, o)
 	}
+	return s, err
+}
+
+// Restore restores a backup into dir as the command does.
+func Restore(ctx context.Context, backup io.Reader, dir string, o *holdfast.Options) error {
+	s, err := OpenForRestore(ctx, dir, o)
 	if err != nil {
 		return err
 	}

@@ -131,14 +131,21 @@ func unfinished(err error) bool {
 	return errors.Is(err, queue.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedInit) || errors.Is(err, core.ErrCopying)
 }
 
+// A filler creates the store at crashRestored.
+type filler func(fsguard.FS, *explore.Journal) error
+
+func fromBackup(fsys fsguard.FS, _ *explore.Journal) error {
+	return restoreOnDisk(tinyCrashOptions(fsys))
+}
+
 // checkRestored requires a complete store. If an unacknowledged restore left
 // none, it restores again first.
-func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
+func checkRestored(want string, restore filler) func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 	return func(t testing.TB, fsys fsguard.FS, j *explore.Journal) error {
 		_, acked := j.Last("restore", explore.Acked)
 		s, err := openRestored(fsys)
 		if unfinished(err) && !acked {
-			if err := restoreOnDisk(tinyCrashOptions(fsys)); err != nil {
+			if err := restore(fsys, j); err != nil {
 				return fmt.Errorf("restored again: %w", err)
 			}
 			j.Ack("restore", nil)
@@ -161,31 +168,31 @@ func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *explore.Jou
 	}
 }
 
-func restoreScenario(want string) explore.Scenario {
+func restoreScenario(want string, restore filler) explore.Scenario {
 	return explore.Scenario{
 		Name: "restore", Setup: setupBackup,
 		Run: func(fs fsguard.FS, j *explore.Journal) {
 			j.Begin("restore", nil)
-			if err := restoreOnDisk(tinyCrashOptions(fs)); err != nil {
+			if err := restore(fs, j); err != nil {
 				j.Fail("restore", err)
 				return
 			}
 			j.Ack("restore", nil)
 		},
-		Check: checkRestored(want),
+		Check: checkRestored(want, restore),
 	}
 }
 
 // A crash leaves a complete store or no usable one. A successful restore is durable.
 func TestCrashRestore(t *testing.T) {
 	t.Parallel()
-	explore.Explore(t, restoreScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(explore.Options{MaxImages: 8, AfterCheck: 1}))
+	explore.Explore(t, restoreScenario(restoredAs(t, setupBackup, restoreOnDisk), fromBackup), backupBounds(explore.Options{MaxImages: 8, AfterCheck: 1}))
 }
 
 // TestFaultRestore injects an I/O error at each operation, including reads.
 func TestFaultRestore(t *testing.T) {
 	t.Parallel()
-	s := restoreScenario(restoredAs(t, setupBackup, restoreOnDisk))
+	s := restoreScenario(restoredAs(t, setupBackup, restoreOnDisk), fromBackup)
 	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
