@@ -94,15 +94,7 @@ func contentOf(t *testing.T, s queue.Store) string {
 
 // notInFixture lists the stored fields that the fixture cannot set, with the reason.
 var notInFixture = map[string]string{
-	"Payload.Object":  "an export omits the location",
-	"Payload.Offset":  "an export omits the location",
-	"Payload.Sum":     "an export omits the location",
-	"Queue.Removal":   "an export hides it; the queue clearing has one",
-	"OpenImport.Kept": "set only between the steps of removing over 500 messages",
-	"FlowNote.Next":   "set only between the steps of cancelling over 500 children",
-
-	"holdfast_notes.next_child": "FlowNote.Next",
-	"holdfast_store.copying":    "a store with an unfinished copy does not open",
+	"holdfast_store.copying": "a store with an unfinished copy does not open",
 }
 
 // A new field fails this test until the fixture sets it and a golden store has it.
@@ -125,7 +117,9 @@ func TestLatestStoreHasEveryField(t *testing.T) {
 			}
 		}
 	}
-	for _, r := range export(t, openFile(t, latest(t), newClock())) {
+	unfinished := filepath.Join(latest(t), unfinishedDir)
+	exported := export(t, openFile(t, latest(t), newClock()))
+	for _, r := range append(exported, storedRecords(t, openFile(t, unfinished, newClock()))...) {
 		visit(reflect.ValueOf(r.Value))
 	}
 
@@ -135,15 +129,17 @@ func TestLatestStoreHasEveryField(t *testing.T) {
 	}
 
 	// A new type of record needs a table or a column.
-	db := must(sql.Open("sqlite3", "file:"+copySQLite(t, latest(t))))
-	defer db.Close()
-	var columns string
-	check(db.QueryRow(`SELECT group_concat(t.name || '.' || c.name, ' ') FROM sqlite_schema t, pragma_table_info(t.name) c WHERE t.type = 'table'`).Scan(&columns))
-	for name := range strings.FieldsSeq(columns) {
-		table, _, _ := strings.Cut(name, ".")
-		var used bool
-		check(db.QueryRow("SELECT count(*) > 0 FROM " + table + " WHERE " + name + " NOT IN (0, '')").Scan(&used))
-		set[name] = used
+	for _, dir := range []string{latest(t), unfinished} {
+		db := must(sql.Open("sqlite3", "file:"+copySQLite(t, dir)))
+		defer db.Close()
+		var columns string
+		check(db.QueryRow(`SELECT group_concat(t.name || '.' || c.name, ' ') FROM sqlite_schema t, pragma_table_info(t.name) c WHERE t.type = 'table'`).Scan(&columns))
+		for name := range strings.FieldsSeq(columns) {
+			table, _, _ := strings.Cut(name, ".")
+			var used bool
+			check(db.QueryRow("SELECT count(*) > 0 FROM " + table + " WHERE " + name + " NOT IN (0, '')").Scan(&used))
+			set[name] = set[name] || used
+		}
 	}
 
 	for name, isSet := range set {

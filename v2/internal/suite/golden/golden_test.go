@@ -128,6 +128,7 @@ func TestWriteRelease(t *testing.T) {
 		}
 		save(dir)
 		write(e.name+".want", contentOf(t, s)) // from the writer, not from what was saved
+		writeUnfinished(t, e, filepath.Join(dir, unfinishedDir))
 	}
 }
 
