@@ -1,6 +1,7 @@
 package forms
 
 import (
+	"encoding/json"
 	"time"
 
 	"example.com/holdfast/internal/steplog"
@@ -21,10 +22,15 @@ func StepsOf(checkpoint []byte) (list []Step) {
 		return nil
 	}
 	for _, s := range steps {
-		list = append(list, Step{s.Name, s.Attempt, time.UnixMilli(s.At).UTC(), nil})
+		step := Step{Name: s.Name, Attempt: s.Attempt, FinishedAt: time.UnixMilli(s.At).UTC()}
 		if s.IsSleep() {
-			list[len(list)-1].SleepUntil = new(time.UnixMilli(s.Until).UTC())
+			step.SleepUntil = new(time.UnixMilli(s.Until).UTC())
 		}
+		// Any client can write a checkpoint, and JSON has no form for some times.
+		if _, err := json.Marshal(step); err != nil {
+			return nil
+		}
+		list = append(list, step)
 	}
 	return list
 }

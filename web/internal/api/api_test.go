@@ -237,6 +237,30 @@ func TestClaimReaps(t *testing.T) {
 	}
 }
 
+func TestFailedReapIsReportedOnlyByAnEmptyClaim(t *testing.T) {
+	s := newFixture(t)
+	s.store.reapErr = queue.ErrCorrupt
+	_, _ = s.post("/v1/enqueue", `{"queue":"mail","payload":1}`)
+	if got := must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"mail","lease_ms":60000}`))); len(got.Deliveries) != 1 {
+		t.Errorf("claimed %+v", got)
+	}
+	status, text := s.post("/v1/claim", `{"queue":"mail","lease_ms":60000}`)
+	refused(t, status, text, 503, "corrupt")
+}
+
+func TestStepsWithTimesOutOfRange(t *testing.T) {
+	s := newFixture(t)
+	_, _ = s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)
+	receipt := must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"mail","lease_ms":60000}`))).Deliveries[0].Receipt
+	for _, times := range []string{`"at":1798249351000000,"result":1`, `"at":1,"until":-1798249351000000`} {
+		checkpoint := `{"holdfast_steps":[{"name":"s","attempt":1,` + times + `}]}`
+		s.expect("checkpoint", `{"receipt":"`+receipt+`","checkpoint":`+checkpoint+`}`)
+		if status, text := s.get("/v1/message?queue=mail&id=a"); status != 200 || !strings.Contains(text, checkpoint) {
+			t.Errorf("got %d %s", status, text)
+		}
+	}
+}
+
 // A waiting claim notices a lease expiry without a notification. Time is
 // simulated.
 func TestClaimReapsWhileItWaits(t *testing.T) {

@@ -139,9 +139,8 @@ func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions
 	if err := rules.CheckQueue(name); err != nil {
 		return claimedLine{}, err
 	}
-	if err := s.reapQueue(ctx, name); err != nil {
-		return claimedLine{}, err
-	}
+	// A reap also maintains other queues, whose errors must not stop this one.
+	reapErr := s.reapQueue(ctx, name)
 	c, err := s.Store.Claim(ctx, name, o)
 	u, err := s.resolve(ctx, err)
 	if err != nil {
@@ -149,6 +148,9 @@ func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions
 	}
 	if u != nil {
 		c = queue.Claimed{Deliveries: u.Deliveries, Damaged: u.Damaged}
+	}
+	if reapErr != nil && len(c.Deliveries)+len(c.Damaged) == 0 {
+		return claimedLine{}, reapErr
 	}
 	if err := s.releaseIfGone(ctx, c.Deliveries); err != nil {
 		return claimedLine{}, err

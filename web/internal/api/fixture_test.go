@@ -27,7 +27,8 @@ type hookStore struct {
 	waits   func(ctx context.Context, q ...string) error    // nil: the store's own
 	status  func(queue.StatusOptions) (queue.Status, error) // nil: the store's own
 
-	reaps atomic.Int64 // counted
+	reaps   atomic.Int64 // counted
+	reapErr error
 
 	health func(context.Context, queue.HealthOptions) (queue.Health, error) // nil: the store's own
 }
@@ -76,6 +77,9 @@ func (s *hookStore) AckWithResult(ctx context.Context, r queue.Receipt, result [
 
 func (s *hookStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
 	s.reaps.Add(1)
+	if s.reapErr != nil {
+		return nil, s.reapErr
+	}
 	return s.Store.Reap(ctx, o)
 }
 

@@ -85,7 +85,9 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(v); err != nil {
-		panic(err) // our own forms always encode, and payloads were checked
+		// A stored value must not end the server, whatever wrote it.
+		writeJSON(w, http.StatusInternalServerError, errorLine{Error: "cannot encode the response: " + err.Error(), Code: "io"})
+		return
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
