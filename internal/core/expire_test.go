@@ -31,3 +31,23 @@ func TestExpiryByTheBootClock(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitOutcomeRepeatsAFailedSweep(t *testing.T) {
+	f := newFixture(t)
+	m := message("a", "", 0)
+	m.TTL = time.Second
+	ref := must(f.Enqueue(ctx, "q", m)).Ref()
+	waited := 0
+	s := NewStore(steppingBackend{f, func() {
+		if waited == 0 {
+			f.failWrite = 1
+		}
+		if waited > 60 {
+			t.Fatal("the message has not expired")
+		}
+		waited++
+		f.advance(time.Second)
+	}}, 0, 0)
+	f.equal(must(s.WaitOutcome(ctx, ref)).State, queue.Expired)
+	f.equal(waited, 1+sweepRetry/1000)
+}

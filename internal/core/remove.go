@@ -121,9 +121,10 @@ func (q *queueTx) continueRemoval() (done bool) {
 			budget--
 		}
 	}
-	if q.Extended {
-		// A parent elsewhere may wait for these messages, and nobody may ever
-		// change this queue again. So a sweep resumes the removal too.
+	if q.Extended || q.Removal == deleteQueue {
+		// Nobody may ever change this queue again, but a parent elsewhere may wait
+		// for its messages, and nothing shows the space that a deleted queue still
+		// uses. So a sweep resumes the removal too.
 		if budget == 0 {
 			q.putNote(removalName, RemovalNote{Expires: atOnce})
 		} else {

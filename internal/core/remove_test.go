@@ -84,3 +84,22 @@ func TestInterruptedDeletionFreesFailedNames(t *testing.T) {
 	d := must(f.Load(ctx, "other", "a", queue.LoadOptions{}))
 	f.is(errOf(f.Fail(ctx, d.Receipt, queue.FailOptions{})), nil)
 }
+
+func TestReapFinishesAnInterruptedDeletion(t *testing.T) {
+	f := newFixture(t)
+	for i := range 2 * removeStep {
+		f.put(i, "", 0)
+	}
+	f.failWrite = 2
+	must(f.DeleteQueue(ctx, "q"))
+	removing := func() (n int) {
+		f.is(f.Run(ctx, &Op{Apply: func(tx *Tx) error {
+			n = len(tx.Removing())
+			return nil
+		}}), nil)
+		return n
+	}
+	f.equal(removing(), 1)
+	must(f.Reap(ctx, queue.ReapOptions{}))
+	f.equal(removing(), 0)
+}

@@ -32,6 +32,9 @@ func PrepareWait(ctx context.Context, s *Client, ref queue.Ref) (queue.Outcome, 
 	return out, err
 }
 
+// sweepRetry is how many milliseconds WaitOutcome waits after a failed sweep.
+const sweepRetry = 10000
+
 // WaitOutcome implements queue.Store.
 func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
 	out, err := PrepareWait(ctx, s.client, ref)
@@ -40,13 +43,16 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 	}
 	// Also for a message that has ended: only Await proves that this is durable.
 	ref = out.Ref
-	for expires := true; ; {
+	var now, retryAt int64
+	for {
 		err = s.backend.Await(ctx, func(tx *Tx) (_ bool, next int64) {
 			out = tx.outcome(ref)
-			if expires {
-				next = tx.nextExpiry()
+			now = tx.Now.Millis()
+			next = tx.nextExpiry()
+			if next != 0 {
+				next = max(next, retryAt)
 			}
-			return !out.State.Live() || next != 0 && next <= tx.Now.Millis(), next
+			return !out.State.Live() || next != 0 && next <= now, next
 		})
 		if err != nil {
 			return queue.Outcome{}, err
@@ -55,8 +61,10 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 			return out, nil
 		}
 		// There may be no worker to end the message, or one of its descendants.
-		// If this process cannot either, it waits for one that can.
-		expires = sweep(ctx, s.runner) == nil
+		// If this process cannot either, it waits for one that can, and tries again.
+		if sweep(ctx, s.runner) != nil {
+			retryAt = now + sweepRetry
+		}
 	}
 }
 

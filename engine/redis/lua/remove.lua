@@ -76,7 +76,9 @@ function calls.continueRemoval(name)
       budget = budget - 1
     end
   end
-  if q.Extended then q:putNote('removal', budget == 0 and {Expires = AT_ONCE} or NONE) end
+  if q.Extended or q.Removal == 'queue' then
+    q:putNote('removal', budget == 0 and {Expires = AT_ONCE} or NONE)
+  end
   if budget == 0 then return false end
   q.deleted, q.Removal = q.Removal == 'queue', ''
   return true
