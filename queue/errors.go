@@ -117,8 +117,8 @@ var (
 	// has been claimed and is still live. The failed message is kept.
 	ErrInFlight = errors.New("another message with this ID has been claimed and is unfinished")
 
-	// ErrChildLost is returned by Reprocess for a parent whose required child was
-	// cancelled or purged, unless ReprocessOptions.WithoutChildren is set.
+	// ErrChildLost is returned by Reprocess for a parent whose required child expired,
+	// or was cancelled or purged, unless ReprocessOptions.WithoutChildren is set.
 	ErrChildLost = errors.New("a required child was cancelled or purged, or has expired")
 
 	// ErrDoubtful is returned for a ReprocessChange of a message that has

@@ -271,8 +271,8 @@ type ReprocessOptions struct {
 	// message, or the message has failed again. Zero: no such check.
 	Only Failure
 
-	// WithoutChildren runs a parent although a required child was cancelled or
-	// purged. False: such a parent returns ErrChildLost.
+	// WithoutChildren runs a parent although a required child expired, or was
+	// cancelled or purged. False: such a parent returns ErrChildLost.
 	WithoutChildren bool
 
 	// FromStart deletes the checkpoint, so that every step runs again. False: the

@@ -54,9 +54,10 @@ func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 // ErrLockMissing. Stop every program that uses the store first: one that still
 // holds the deleted file could commit at the same time as another.
 //
-// On nil the lock file is durable and the store needs recovery: open it and call
-// [Store.Recover]. After an error the call may be repeated. It does nothing to a
-// store that has its lock file.
+// On nil the new lock file is durable and the store needs recovery: open it and
+// call [Store.Recover]. The call does nothing to a store that has its lock file,
+// and may be repeated. A file that a failed call has left may be missing again
+// after a power cut; no message is lost by that.
 func RecreateLock(ctx context.Context, dir string, o *Options) error {
 	s, err := newStore(dir, o, false)
 	if err != nil {

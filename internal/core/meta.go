@@ -47,7 +47,7 @@ type Meta struct {
 	Children       int  `json:"children,omitzero"`
 	LiveChildren   int  `json:"live_children,omitzero"`
 	FailedChildren int  `json:"failed_children,omitzero"` // required ones that can be reprocessed
-	LostChild      bool `json:"lost_child,omitzero"`      // a required one was cancelled or purged
+	LostChild      bool `json:"lost_child,omitzero"`      // a required one expired, or was cancelled or purged
 }
 
 var noMeta Meta

@@ -1558,7 +1558,7 @@ export interface components {
             namespace?: string;
             /** @description with id, selects the latest failure of that message */
             queue?: string;
-            /** @description run a parent although a required child was cancelled or purged */
+            /** @description run a parent although a required child expired, or was cancelled or purged */
             without_children?: boolean;
         };
         ResumeIn: {

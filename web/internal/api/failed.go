@@ -69,7 +69,7 @@ func (in failedIn) target(ctx context.Context, s *Server) (triage.Target, error)
 
 type reprocessIn struct {
 	failedIn
-	WithoutChildren bool `json:"without_children" doc:"run a parent although a required child was cancelled or purged"`
+	WithoutChildren bool `json:"without_children" doc:"run a parent although a required child expired, or was cancelled or purged"`
 	FromStart       bool `json:"from_start" doc:"delete the checkpoint, so that every step runs again"`
 }
 

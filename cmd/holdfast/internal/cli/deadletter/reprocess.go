@@ -32,8 +32,9 @@ func ReprocessCommand(sess *session.Session) *cobra.Command {
 		Long: `Return failed messages to their original positions in their queues, and reset
 their failure counts. A message stays failed if another with its ID has been
 claimed and is not finished. In a flow, a parent that failed because of its
-children returns with the last of them. If a required child was cancelled or
-purged, the parent stays failed until you name it with --without-children.
+children returns with the last of them. If a required child expired, or was
+cancelled or purged, the parent stays failed until you name it with
+--without-children.
 
 A message resumes from its checkpoint, unless you give --from-start. A filter
 and --all skip the messages that "holdfast salvage" has marked as doubtful.
@@ -43,7 +44,7 @@ and --all skip the messages that "holdfast salvage" has marked as doubtful.
   holdfast reprocess mail --match 'HTTP 429'
   holdfast reprocess --all`,
 	})
-	cmd.Flags().BoolVar(&b.withoutChildren, "without-children", false, "run a named parent although a required child was cancelled or purged")
+	cmd.Flags().BoolVar(&b.withoutChildren, "without-children", false, "run a named parent whose required child expired, or was cancelled or purged")
 	cmd.Flags().BoolVar(&b.fromStart, "from-start", false, "delete checkpoints, so that every step runs again")
 	return cmd
 }
@@ -181,7 +182,7 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Targ
 		})
 	}
 	if parents > 0 && total > 1 {
-		b.sess.Note("child_lost", "skipped %s whose required child was cancelled or purged", display.Plural(int64(parents), "parent"))
+		b.sess.Note("child_lost", "skipped %s whose required child expired, or was cancelled or purged", display.Plural(int64(parents), "parent"))
 	}
 	if doubtful > 0 {
 		b.sess.Note("doubtful", "skipped %s that may have been finished or replaced; to reprocess one, give its ID", display.Plural(int64(doubtful), "salvaged message"))

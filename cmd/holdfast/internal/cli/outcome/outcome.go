@@ -48,9 +48,9 @@ func Command(sess *session.Session) *cobra.Command {
 ID. Completed and cancelled messages are remembered only if the message or its
 queue has a retention.
 
-Exit codes: 0 completed, 1 not finished, 6 failed, 7 cancelled, 8 unknown.
-The code is also 1 while a final state cannot be confirmed as durable, for
-example because a stalled writer holds a file store's lock.`,
+Exit codes: 0 completed, 1 not finished, 6 failed, 7 cancelled, 8 unknown,
+9 expired. The code is also 1 while a final state cannot be confirmed as durable,
+for example because a stalled writer holds a file store's lock.`,
 		Example: `  holdfast outcome reports march
   holdfast outcome reports march --result`,
 		Args: cobra.ExactArgs(2),

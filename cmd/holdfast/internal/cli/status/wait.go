@@ -33,8 +33,8 @@ func WaitCommand(sess *session.Session) *cobra.Command {
 queues, and print their status. Failed messages do not affect the exit code.
 
 With --message, wait for one message and print its outcome. The exit code is
-then 0 if it completed, 6 if it failed, 7 if it was cancelled and 8 if it is
-unknown. A --timeout always exits with 1.`,
+then 0 if it completed, 6 if it failed, 7 if it was cancelled, 8 if it is
+unknown and 9 if it expired. A --timeout always exits with 1.`,
 		Example: `  holdfast wait mail --timeout 10m
   holdfast wait reports --message march --result`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -39,7 +39,7 @@ const summary = (operation, { done, skipped, remaining }) =>
 
 const explanations = {
   child_lost:
-    "a required child was cancelled or purged. To run such a parent anyway, open it and choose “Run without children”.",
+    "a required child expired, or was cancelled or purged. To run such a parent anyway, open it and choose “Run without children”.",
   doubtful:
     "it was salvaged, and may have been finished or replaced. To run such a message anyway, open it and reprocess it.",
 };

@@ -57,7 +57,7 @@ const actions = [
     title: "Run this parent although a required child is missing?",
     danger: true,
     applies: (entry) => entry.state === "failed" && entry.lost_child,
-    text: "A required child was cancelled or purged, so its work was not done. Continue only if the parent is safe to run without it.",
+    text: "A required child expired, or was cancelled or purged, so its work was not done. Continue only if the parent is safe to run without it.",
     run: (entry) =>
       post("reprocess", { ...failureOf(entry), without_children: true }).then(
         () => "Returned the message to its queue.",
