@@ -38,6 +38,7 @@ func TestDashboard(t *testing.T) {
 		"health banner":   testHealthBanner,
 		"blocker":         testBlocker,
 		"failed parents":  testFailedParents,
+		"doubtful":        testDoubtful,
 		"payloads":        testPayloads,
 		"untrusted text":  testUntrustedText,
 		"session":         testSession,

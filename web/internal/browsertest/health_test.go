@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"time"
 
+	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
@@ -104,4 +106,37 @@ func testFailedParents(p *page) {
 	if got := p.status("jobs").Pending; got != 1 {
 		p.t.Errorf("%d pending messages, want only the first parent", got)
 	}
+}
+
+// Every way to reprocess a salvaged message warns that it may have been finished.
+func testDoubtful(p *page) {
+	from := memory.New(nil)
+	defer from.Close()
+	must(from.Enqueue(ctx, "jobs", queue.Message{ID: "a", Payload: []byte("1")}))
+	d := must(from.Load(ctx, "jobs", "a", queue.LoadOptions{}))
+	check(from.SaveCheckpoint(ctx, d.Receipt, []byte("1")))
+	must(from.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "salvaged"}))
+	records := must(core.TransferOf(from).Export(ctx, "", 100)).Records
+	for _, r := range records {
+		if f, ok := r.Value.(core.Failed); ok {
+			f.Message.Meta.Doubtful = true
+		}
+	}
+	check(core.TransferOf(p.store).Import(ctx, "", "", records))
+
+	p.visit("failures")
+	p.click("td button", "Reprocess")
+	p.click("dialog [type=submit]", "Reprocess")
+	p.see("dialog .notice", "Skipped 1", "salvaged")
+	p.press("Escape")
+	p.visit("message?queue=jobs&id=a")
+	for _, label := range []string{"Start over", "Reprocess"} {
+		p.click("main button", label)
+		p.see("dialog", "could be done twice")
+		p.checkWidths("doubtful")
+		p.press("Escape")
+		p.wait(`!$("dialog")`)
+	}
+	p.confirm("Reprocess")
+	p.wantFailed("jobs", 0)
 }

@@ -12,8 +12,10 @@ export const failureOf = ({ failed_name, namespace, generation, attempts }) => (
   attempts,
 });
 
-const reprocess = (entry) =>
-  post("reprocess", failureOf(entry)).then(() => "Returned the message to its queue.");
+const reprocess = (entry, options) =>
+  post("reprocess", { ...failureOf(entry), ...options }).then(
+    () => "Returned the message to its queue.",
+  );
 
 const actions = [
   {
@@ -56,38 +58,27 @@ const actions = [
     label: "Run without children",
     title: "Run this parent although a required child is missing?",
     danger: true,
+    reprocesses: true,
     applies: (entry) => entry.state === "failed" && entry.lost_child,
     text: "A required child expired, or was cancelled or purged, so its work was not done. Continue only if the parent is safe to run without it.",
-    run: (entry) =>
-      post("reprocess", { ...failureOf(entry), without_children: true }).then(
-        () => "Returned the message to its queue.",
-      ),
+    run: (entry) => reprocess(entry, { without_children: true }),
   },
   {
     label: "Reprocess",
     title: "Reprocess this message?",
-    applies: (entry) => entry.state === "failed" && !entry.lost_child && !entry.doubtful,
+    reprocesses: true,
+    applies: (entry) => entry.state === "failed" && !entry.lost_child,
     text: "It returns to its old position in the queue, and its failure count is reset.",
-    run: reprocess,
-  },
-  {
-    label: "Reprocess anyway",
-    title: "Reprocess this doubtful message?",
-    danger: true,
-    applies: (entry) => entry.state === "failed" && !entry.lost_child && entry.doubtful,
-    text: "It was salvaged from a damaged store, and may have been finished or replaced. Its work could be done twice.",
-    run: reprocess,
+    run: (entry) => reprocess(entry),
   },
   {
     label: "Start over",
     title: "Reprocess this message from the start?",
     danger: true,
+    reprocesses: true,
     applies: (entry) => entry.state === "failed" && !entry.lost_child && "checkpoint" in entry,
     text: "Its checkpoint is deleted, so the steps that it has finished run again.",
-    run: (entry) =>
-      post("reprocess", { ...failureOf(entry), from_start: true }).then(
-        () => "Returned the message to its queue.",
-      ),
+    run: (entry) => reprocess(entry, { from_start: true }),
   },
   {
     label: "Purge",
@@ -99,9 +90,16 @@ const actions = [
   },
 ];
 
+const withDoubt = (action) => ({
+  ...action,
+  danger: true,
+  text: `This message was salvaged from a damaged store, and may have been finished or replaced. Its work could be done twice. ${action.text}`,
+});
+
 export const MessageActions = ({ entry }) =>
   actions
     .filter((action) => action.applies(entry))
+    .map((action) => (entry.doubtful && action.reprocesses ? withDoubt(action) : action))
     .map(
       (action) => html`
         <${ConfirmButton} key=${action.label} ...${action} run=${() => action.run(entry)}>
