@@ -98,6 +98,7 @@ func TestKilledRestore(t *testing.T) {
 	}
 }
 
+// countPending also recovers the store, which a kill in the last commit requires.
 func countPending(t *testing.T, dir string) (int64, error) {
 	s, err := holdfast.Open(t.Context(), dir, nil)
 	if err != nil {
@@ -105,5 +106,8 @@ func countPending(t *testing.T, dir string) (int64, error) {
 	}
 	defer s.Close()
 	status, err := s.Status(t.Context(), queue.StatusOptions{})
+	if err == nil && !status.Confirmed {
+		_, err = s.Recover(t.Context())
+	}
 	return int64(status.Queues["mail"].Pending), err
 }
