@@ -9,6 +9,7 @@
 package enginetest
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -51,14 +52,14 @@ const (
 // engine, and requires equal results. Odd seeds add large backlogs.
 func Differential(t *testing.T, open Open) { forSeeds(t, 2, open, differential) }
 
-// DifferentialSample is like Differential in an exhaustive run. Otherwise it runs
-// the first third of one program without large backlogs.
+// DifferentialSample runs the first third of one program without large backlogs.
+// An exhaustive run has ten whole programs, a tenth of those of Differential.
 func DifferentialSample(t *testing.T, open Open) {
+	seed := testrun.Seed(t)
 	if testrun.Exhaustive() || *runsFlag != 0 {
-		Differential(t, open)
+		runSeeds(t, seed, cmp.Or(*runsFlag, 10), open, differential)
 		return
 	}
-	seed := testrun.Seed(t)
 	if err := compareSteps(t, open, seed+seed%2, steps/3); err != nil {
 		t.Error(err)
 	}
@@ -75,6 +76,10 @@ func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open,
 		runs = runs / 2
 		first += first % 2 // skip the large backlogs
 	}
+	runSeeds(t, first, runs, open, check)
+}
+
+func runSeeds(t *testing.T, first, runs uint64, open Open, check func(*testing.T, Open, uint64) error) {
 	for i := uint64(0); i < runs && !t.Failed(); i++ {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Logf("replay with -seed=%d -engine.runs=1", first+i)
