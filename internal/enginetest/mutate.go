@@ -120,12 +120,16 @@ func (p *program) mutate(v reflect.Value) (long bool) {
 			return false
 		}
 	case *queue.Receipt:
-		// Only some engines use a nonce, so it is never removed or appended to.
-		nonce := x.Nonce
+		// Only some engines use a nonce, so it is never removed or appended to. Nor
+		// may the receipt name another real attempt, which only a nonce would refuse.
+		nonce, attempt := x.Nonce, x.Attempt
 		x.Nonce = ""
 		defer func() {
 			if x.Nonce == "" && x.Store != "" {
 				x.Nonce = nonce
+			}
+			if x.Attempt != attempt && x.Attempt >= 1 && x.Attempt < rules.MaxClaim {
+				x.Attempt += rules.MaxClaim
 			}
 		}()
 	}
