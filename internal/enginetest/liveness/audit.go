@@ -64,7 +64,7 @@ func (s *sim) auditJobs() {
 // auditHistories checks that each retained job that was acked shows that attempt.
 func (s *sim) auditHistories() {
 	for _, j := range s.jobs {
-		if !j.acked || j.message.Retention != rules.MaxLease || s.storeFault.isOutage() {
+		if !j.acked || j.unrecorded || j.message.Retention != rules.MaxLease || s.storeFault.isOutage() {
 			continue
 		}
 		e, err := s.observer.handle.Store.ShowFinished(context.Background(), j.ref)

@@ -17,6 +17,9 @@ type faults struct {
 	lastRisk      time.Time // the latest time at which a live worker may have missed a renewal
 	risks         int       // faults in progress that can have that effect
 
+	diskFilled      bool      // the free space was last set below MinFreeBytes
+	diskFilledUntil time.Time // when that was last true, if it is not now
+
 	capped    bool // a queue has had a MaxPending
 	jumpedFar bool // the clock has been wrong by more than recomputeBeyond
 
@@ -194,4 +197,8 @@ func (s *sim) fillDisk(r dice) {
 func (s *sim) setFree(bytes uint64) {
 	s.note(aboutFaults, "the disk has %d bytes free", bytes)
 	s.backend.Disk.SetFree(bytes)
+	if s.diskFilled {
+		s.diskFilledUntil = time.Now()
+	}
+	s.diskFilled = bytes < MinFreeBytes
 }

@@ -125,6 +125,9 @@ func (s *sim) expectJobFindings(e expectation, j *job, aged bool) {
 	}
 	if s.storeFault.isOutage() {
 		e.add(diag.FindingClock, j.queue, false)
+		if s.groupStopped && j.queue == mainQueue && j.message.Group == stoppedGroup {
+			e.add(diag.FindingPaused, j.queue, false)
+		}
 		return
 	}
 	stored, live := s.show(j)

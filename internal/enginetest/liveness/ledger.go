@@ -32,6 +32,7 @@ type entry struct {
 	running int    // handlers
 
 	acked      bool
+	unrecorded bool // the disk may have been full at its ack, which then keeps only an outcome
 	maybeAcked bool // its worker died in a commit with the ack
 	cancelled  bool // Cancel has succeeded
 	mayVanish  bool // it may have been cancelled or replaced
@@ -90,6 +91,7 @@ func (s *sim) committed(p *process, changes []queue.Change, applied []queue.Appl
 		case queue.AckChange:
 			j := s.settled(c.Receipt, "acked", 0, at)
 			j.acked = true
+			j.unrecorded = s.diskFilled || !s.diskFilledUntil.Before(j.claim.at)
 			j.owed = false
 		case queue.RetryChange:
 			s.settled(c.Receipt, "retried or failed", c.Options.Delay, at)
