@@ -23,6 +23,7 @@ type clock struct {
 	asleep time.Duration // total time that the machine was suspended
 	wrong  time.Duration // error of the wall clock
 	left   []reading     // just before each change of wrong
+	jumps  []time.Time   // of either kind, on the monotonic clock
 }
 
 // A reading is a time of the wall clock with its error.
@@ -62,6 +63,7 @@ func (c *clock) suspend(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.asleep += d
+	c.jumps = append(c.jumps, time.Now())
 }
 
 // setWrong sets the error of the wall clock. Zero corrects it.
@@ -70,6 +72,7 @@ func (c *clock) setWrong(by time.Duration) {
 	defer c.mu.Unlock()
 	c.left = append(c.left, c.readLocked())
 	c.wrong = by
+	c.jumps = append(c.jumps, time.Now())
 }
 
 // to1970 returns the error of a machine that has just booted without a clock.
@@ -116,6 +119,17 @@ func (c *clock) wasSet() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.left) > 0
+}
+
+// repeatedJump returns the time of the last jump if it followed another one within
+// d, and otherwise zero.
+func (c *clock) repeatedJump(d time.Duration) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if n := len(c.jumps); n >= 2 && c.jumps[n-1].Sub(c.jumps[n-2]) <= d {
+		return c.jumps[n-1]
+	}
+	return time.Time{}
 }
 
 // repeats reports whether the clock is passing times that it showed while it was

@@ -81,12 +81,14 @@ func (s *sim) auditSchedules() {
 		if !c.left.farAhead() {
 			last = later(last, c.left.wall)
 		}
-		// If its own workers are dead, it depends on another worker's reap.
 		deadline := last.Add(c.period + wakeBound)
-		if s.unconsumed(c.Queue) {
-			deadline = deadline.Add(s.reapEvery * 11 / 10)
-		}
 		if !now.After(deadline) {
+			continue
+		}
+		// Nobody claims from a queue that is paused or has no workers, so its tick
+		// depends on a reap.
+		unclaimed := s.unconsumed(c.Queue) || s.status().Queues[c.Queue].Paused
+		if unclaimed && !now.After(deadline.Add(s.reapEvery*11/10)) {
 			continue
 		}
 		ticks := s.liveTicks(c)
