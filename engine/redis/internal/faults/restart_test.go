@@ -124,6 +124,16 @@ func byClusterFailover(t *testing.T, g *redistest.Group, old *redistest.Server) 
 		}
 		return next.Info("role") == "master" && old.Info("role") == "slave"
 	})
+	// Redis 8 sometimes leaves the other replica attached to the old primary.
+	other := g.Others(old)[1]
+	id := next.Must(t, "CLUSTER", "MYID").(string)
+	redistest.Await(t, "the other replica to follow", func() bool {
+		if strings.HasSuffix(next.Addr, ":"+other.Info("master_port")) {
+			return true
+		}
+		_, _ = other.Do("CLUSTER", "REPLICATE", id) // refused until it knows of the failover
+		return false
+	})
 }
 
 // restartAll follows the rolling restart of docs/guides/redis-maintenance.md.
