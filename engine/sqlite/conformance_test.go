@@ -33,6 +33,9 @@ func openEngine(t *testing.T) conformance.Engine {
 // In the conformance suite the writer finds most records in its cache. Here it
 // has to read them back from SQL for every call.
 func TestModelWithoutCache(t *testing.T) {
+	if testrun.RaceDetector() {
+		t.Skip("makes one call at a time, and takes minutes with the race detector")
+	}
 	seed := testrun.Seed(t)
 	for run := range depth(2, 100) {
 		clock := history.NewClock()
