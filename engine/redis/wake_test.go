@@ -417,7 +417,7 @@ func TestWaitersFollowAClusterFailover(t *testing.T) {
 	f.must(errOf(f.Wait(t.Context(), queue.WaitOptions{})))
 
 	next, line := g.Nodes[1], f.r.conn.Key(f.r.dueTopic("q"))
-	next.Must(t, "CLUSTER", "FAILOVER")
+	g.ClusterFailover(t, next)
 	redistest.Await(t, "the subscriptions to move", func() bool {
 		return strings.HasSuffix(fmt.Sprint(next.Must(t, "PUBSUB", "SHARDNUMSUB", line)), " 3]")
 	})

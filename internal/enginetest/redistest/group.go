@@ -138,6 +138,32 @@ func StartCluster(t testing.TB, o Options) *Group {
 	return g
 }
 
+// ClusterFailover makes next the primary, and waits until the other nodes are in
+// sync with it.
+func (g *Group) ClusterFailover(t testing.TB, next *Server) {
+	t.Helper()
+	var asked time.Time
+	Await(t, "the failover", func() bool {
+		if time.Since(asked) > 10*time.Second { // a node gives up after five seconds
+			asked = time.Now()
+			_, _ = next.Do("CLUSTER", "FAILOVER")
+		}
+		return next.Info("role") == "master"
+	})
+	// Redis 8 sometimes leaves the other replica attached to the old primary.
+	id := next.Must(t, "CLUSTER", "MYID").(string)
+	for _, s := range g.Others(next) {
+		Await(t, "a node to follow the new primary", func() bool {
+			following := s.Info("master_port")
+			if following != "" && following != next.port {
+				_, _ = s.Do("CLUSTER", "REPLICATE", id) // refused until it knows of the failover
+			}
+			return following == next.port
+		})
+	}
+	awaitSync(t, g.Others(next))
+}
+
 // URL returns the URL of a store, with replicas=2.
 func (g *Group) URL(store string) string {
 	var addrs []string

@@ -115,25 +115,7 @@ func byShutdown(t *testing.T, g *redistest.Group, old *redistest.Server) {
 }
 
 func byClusterFailover(t *testing.T, g *redistest.Group, old *redistest.Server) {
-	next := g.Others(old)[0]
-	var asked time.Time
-	redistest.Await(t, "the failover", func() bool {
-		if time.Since(asked) > 10*time.Second { // a node gives up after five seconds
-			asked = time.Now()
-			_, _ = next.Do("CLUSTER", "FAILOVER")
-		}
-		return next.Info("role") == "master" && old.Info("role") == "slave"
-	})
-	// Redis 8 sometimes leaves the other replica attached to the old primary.
-	other := g.Others(old)[1]
-	id := next.Must(t, "CLUSTER", "MYID").(string)
-	redistest.Await(t, "the other replica to follow", func() bool {
-		if strings.HasSuffix(next.Addr, ":"+other.Info("master_port")) {
-			return true
-		}
-		_, _ = other.Do("CLUSTER", "REPLICATE", id) // refused until it knows of the failover
-		return false
-	})
+	g.ClusterFailover(t, g.Others(old)[0])
 }
 
 // restartAll follows the rolling restart of docs/guides/redis-maintenance.md.
