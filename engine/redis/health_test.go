@@ -47,7 +47,7 @@ func (f *fixture) awaitHealth(want ...string) {
 	})
 }
 
-func TestHealthOfReplicas(t *testing.T) {
+func TestReplicatedHealth(t *testing.T) {
 	t.Parallel()
 	f := &fixture{t: t, server: redistest.Start(t, redistest.Options{})}
 	replica := f.server.StartReplicas(t, 1)[0]
@@ -75,7 +75,7 @@ func TestHealthOfReplicas(t *testing.T) {
 	f.awaitHealth("outage too_few_replicas")
 }
 
-func TestHealthWarnsOfReplicasThatAreNotRequired(t *testing.T) {
+func TestReplicatedHealthWarnsIfNoReplicaIsRequired(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, redistest.Start(t, redistest.Options{}))
 	f.wantHealth("")

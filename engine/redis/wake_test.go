@@ -406,7 +406,7 @@ func TestSameNameInAnotherDatabase(t *testing.T) {
 	}
 }
 
-func TestWaitersFollowAClusterFailover(t *testing.T) {
+func TestReplicatedWaitersFollowAClusterFailover(t *testing.T) {
 	t.Parallel()
 	g := redistest.StartCluster(t, redistest.Options{DownAfter: time.Minute})
 	f := &fleet{t: t, url: g.URL("s")}

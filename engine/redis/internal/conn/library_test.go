@@ -166,8 +166,7 @@ func TestReplicatedLibraryInACluster(t *testing.T) {
 	c := open(t, g.URL("s"))
 	wantLibraries(t, g.Voters[0], 0) // another shard
 	next := g.Nodes[1]
-	next.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
-	redistest.Await(t, "the failover", func() bool { return g.Nodes[0].Info("role") == "slave" })
+	g.ClusterFailover(t, next)
 	wantLibraries(t, next, 1)
 	mustAdd(t, c, 1, 2)
 	wantFunction(t, next, func() { mustAdd(t, c, 1, 3) })
