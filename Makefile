@@ -20,8 +20,8 @@ race: ## run every test under the race detector (needs a C compiler)
 fuzz: ## run each fuzz target for FUZZTIME (30s)
 	.ci/fuzz $(FUZZTIME)
 
-EVIDENCE = $(addprefix evidence-,file v1 memory sqlite drivers power f2fs liveness-memory liveness-file \
-	valkey9 redis8 system-redis failover module)
+EVIDENCE = $(addprefix evidence-,file v1 memory sqlite drivers power f2fs f2fs-sqlite \
+	liveness-memory liveness-file valkey9 redis8 system-redis failover module)
 .PHONY: $(EVIDENCE)
 
 # RECORD runs a command and writes its result to the part's row of docs/evidence.md.
@@ -52,7 +52,10 @@ evidence-power: ## cut the power to the filesystems that this kernel can mount
 	$(RECORD) $(GO) test -count=1 -v -timeout 1h ./internal/crashtest/powercut -full
 
 evidence-f2fs: ## cut the power to f2fs, in a virtual machine
-	$(RECORD) $(GO) test -count=1 -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
+	$(RECORD) $(GO) test -count=1 -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs -skip SQLiteEngine
+
+evidence-f2fs-sqlite: ## the same under the SQLite engine
+	$(RECORD) $(GO) test -count=1 -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs -run SQLiteEngine
 
 evidence-liveness-memory: ## run 8,000 seeds of the liveness simulation on the memory engine
 	$(RECORD) $(GO) test -count=1 -v -timeout 1h -run '^TestLiveness$$' ./engine/memory -liveness.seeds=8000
