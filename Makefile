@@ -66,11 +66,15 @@ evidence-liveness-file: ## run 2,000 seeds on the file engine
 evidence-valkey9: ## test the Redis engine and every server fault on Valkey 9
 	$(VALKEY) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -skip LossAndDowntime ./engine/redis/...
 
-evidence-redis8: ## the same on Redis 8
-	HOLDFAST_REDIS_SERVER=$$(.ci/redis redis8) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -skip LossAndDowntime ./engine/redis/...
+# These servers run the same Lua code as Valkey, so the random tests get fewer seeds.
+REDIS_TESTS = sh -c '"$$@" ./engine/redis ./engine/redis/internal/conn && "$$@" ./engine/redis/internal/faults -engine.runs=14' \
+	sh $(GO) test -count=1 -v -timeout 1h
+
+evidence-redis8: ## the same on Redis 8, with fewer random seeds
+	HOLDFAST_REDIS_SERVER=$$(.ci/redis redis8) $(EXHAUSTIVE) $(REDIS_TESTS) -skip LossAndDowntime
 
 evidence-system-redis: ## and on the system's Redis, without replicas
-	HOLDFAST_REDIS_SERVER=$$(.ci/redis system) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -skip 'LossAndDowntime|Replicated' ./engine/redis/...
+	HOLDFAST_REDIS_SERVER=$$(.ci/redis system) $(EXHAUSTIVE) $(REDIS_TESTS) -skip 'LossAndDowntime|Replicated'
 
 evidence-failover: ## print the table of docs/guides/redis-maintenance.md
 	$(VALKEY) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -parallel 4 -run '^TestLossAndDowntime$$' ./engine/redis/internal/faults
