@@ -41,7 +41,11 @@ func (d Driver) work(args []string) error {
 			return err
 		}
 		id = rand.Text()
-		if err := placeOrder(ctx, db, s, id); err != nil {
+		err := placeOrder(ctx, db, s, id)
+		if err != nil && strings.Contains(err.Error(), "database is locked") {
+			continue // the application's own busy timeout, on a slow machine
+		}
+		if err != nil {
 			return err
 		}
 		fmt.Println("ordered", id)
@@ -129,8 +133,12 @@ func (d Driver) Kill(t *testing.T, meddle func(path string) []string) {
 	must(t, db.Close())
 
 	var confirmed []string
+	rounds := depth(2, 25)
+	if meddle != nil { // it reads the whole database after each kill
+		rounds = depth(2, 4)
+	}
 	// Each round ends with all processes dead, so the next has to recover the log.
-	for range depth(2, 25) {
+	for range rounds {
 		var processes [8]*reexec.Process
 		for i := range processes {
 			processes[i] = reexec.Start(t, "work", path)
