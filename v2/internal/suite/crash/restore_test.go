@@ -131,7 +131,7 @@ func unfinished(err error) bool {
 	return errors.Is(err, queue.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedInit) || errors.Is(err, core.ErrCopying)
 }
 
-// A filler creates the store at crashRestored.
+// A filler restores or salvages into the directory crashRestored.
 type filler func(fsguard.FS, *explore.Journal) error
 
 func fromBackup(fsys fsguard.FS, _ *explore.Journal) error {

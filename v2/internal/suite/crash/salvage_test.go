@@ -30,8 +30,9 @@ func setupSalvage(t testing.TB, d *simfs.Disk) {
 	d.WriteRaw(filepath.Join(object, disk.PayloadFile), []byte(`"stray"`))
 }
 
-// salvageOnDisk salvages as the command does. The lost-and-found file cannot be on
-// the simulated disk, so the journal carries its content from one run to the next.
+// salvageOnDisk salvages as the command does. Salvage writes the lost-and-found
+// file to the real disk, so this saves its content in j and writes it back before
+// the next run, as if the file had survived the crash.
 func salvageOnDisk(fsys fsguard.FS, j *explore.Journal) error {
 	dir, err := os.MkdirTemp("", "salvage")
 	if err != nil {
@@ -63,8 +64,8 @@ func salvageOnDisk(fsys fsguard.FS, j *explore.Journal) error {
 	}}))
 }
 
-// After a crash or an error the new store is absent, or closed, or complete with a
-// complete lost-and-found file. A second run finishes an incomplete one.
+// After a crash or an error the new store is absent or refuses calls, and a second
+// salvage completes it. Otherwise it is complete, and so is the lost-and-found file.
 func TestCrashSalvage(t *testing.T) {
 	t.Parallel()
 	var clean explore.Journal
