@@ -205,6 +205,9 @@ func (s *Store) ID() string { return s.id.String() }
 // Close waits for a running commit and makes all other calls return
 // queue.ErrClosed. Claims remain, and this process still counts as their live
 // holder. Close may be called more than once.
+//
+// Close does not wait for a lock that another handle holds. If a call was waiting
+// for it, the store's files stay open until that handle unlocks.
 func (s *Store) Close() error {
 	s.wake.Close()
 	s.batcher.Close()

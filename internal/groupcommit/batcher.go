@@ -129,6 +129,10 @@ func (b *Batcher[C]) run() {
 func (b *Batcher[C]) serve(wait bool) (more bool) {
 	defer crashOnPanic()
 	b.mu.Lock()
+	if len(b.waiting) == 0 { // all were cancelled, or failed by Close
+		defer b.mu.Unlock()
+		return b.endTurn()
+	}
 	exclusive := slices.ContainsFunc(b.waiting, func(r *request[C]) bool { return r.Exclusive })
 	b.locking = true
 	b.changed.Broadcast()
@@ -151,6 +155,13 @@ func (b *Batcher[C]) serve(wait bool) (more bool) {
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	return b.endTurn()
+}
+
+// endTurn reports whether calls are waiting, and releases the engine after
+// Close. The caller holds b.mu.
+func (b *Batcher[C]) endTurn() (more bool) {
+	b.locking = false
 	b.running = len(b.waiting) > 0
 	if b.closed {
 		b.engine.Release()

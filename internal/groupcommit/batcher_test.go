@@ -21,15 +21,20 @@ type recorder struct {
 	free     chan struct{}
 	batches  [][]int
 	released bool
+	onLock   func()
 	onServe  func()
 }
 
 func (e *recorder) Lock(_, wait bool) (bool, error) {
+	if e.onLock != nil {
+		e.onLock()
+	}
 	if wait {
 		<-e.free
 	}
 	return wait, nil
 }
+
 func (e *recorder) Serve(batch []int) {
 	if e.batches = append(e.batches, batch); e.onServe != nil {
 		e.onServe()
@@ -72,6 +77,22 @@ func TestCancelAndCloseDoNotWaitForTheLock(t *testing.T) {
 		synctest.Wait()
 		if served := slices.Concat(e.batches...); len(served) > 0 || !e.released {
 			t.Errorf("served %v, released %v; want nothing served and the engine released", served, e.released)
+		}
+	})
+}
+
+func TestNoWaitForTheLockWithoutCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := &recorder{free: make(chan struct{})}
+		defer close(e.free)
+		b := New[int](e, -1)
+		e.onLock = b.Close // during the attempt that does not wait
+		if err := b.Submit(t.Context(), 1, Cost{}); err != queue.ErrClosed {
+			t.Errorf("Submit = %v, want ErrClosed", err)
+		}
+		synctest.Wait()
+		if state := b.State(); state != (State{Closed: true}) || !e.released {
+			t.Errorf("state %+v, released %v; want the engine released while its lock is busy", state, e.released)
 		}
 	})
 }

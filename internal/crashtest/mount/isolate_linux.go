@@ -20,9 +20,6 @@ const isolatedEnv = "HOLDFAST_TEST_ALONE"
 // Isolate reruns the test in a child process with a private mount namespace. It
 // returns true in the child; the parent should return. The kernel releases the
 // child's mounts and loop devices however it exits.
-//
-// Do not run such tests in parallel: a concurrent fork briefly inherits their
-// descriptors and makes unmount fail.
 func Isolate(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(isolatedEnv) == t.Name() {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -98,7 +99,7 @@ func (m *Mount) Unmount() {
 		return
 	}
 	m.gone = true
-	if err := unix.Unmount(m.Dir, 0); err != nil {
+	if err := unmountWhenIdle(m.Dir); err != nil {
 		m.t.Errorf("unmount: %v; left open: %s", err, openIn(m.Dir))
 		// Fall back to a lazy unmount.
 		if err := unix.Unmount(m.Dir, unix.MNT_DETACH); err != nil {
@@ -106,6 +107,19 @@ func (m *Mount) Unmount() {
 		}
 	}
 	m.of.unmounted()
+}
+
+// unmountWhenIdle repeats an unmount that fails with EBUSY. A closed store keeps
+// its files open until a goroutine that waited for the lock has run.
+func unmountWhenIdle(dir string) error {
+	deadline := time.Now().Add(5 * time.Second) // reached only if a file was leaked
+	for {
+		err := unix.Unmount(dir, 0)
+		if err != unix.EBUSY || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
 }
 
 // openIn lists this process's open files under dir.
