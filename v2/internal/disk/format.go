@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -34,6 +35,7 @@ const (
 	firstLayout  = 5
 
 	recordsStart = `,"records":[` + "\n"
+	trailerStart = `],"sum":`
 
 	// maxStateBytes limits state.json. Only a write buffer that cannot be
 	// flushed, because the disk is full, comes near it.
@@ -93,7 +95,20 @@ func StateHead(st *State) []byte {
 
 // StateTrailer returns the last line of a state.json that starts with body.
 func StateTrailer(body []byte, commit Token) string {
-	return fmt.Sprintf(`],"sum":%d,"end":"%s"}`+"\n", Checksum(body), commit)
+	return fmt.Sprintf(trailerStart+`%d,"end":"%s"}`+"\n", Checksum(body), commit)
+}
+
+// CutTrailer returns the part of a state.json that its checksum covers, and the
+// checksum in its trailer. found is false if that is damaged, and in the earliest
+// layouts, which have none.
+func CutTrailer(text []byte) (body []byte, sum uint32, found bool) {
+	start := bytes.LastIndex(text, []byte(trailerStart))
+	if start < 0 {
+		return text, 0, false
+	}
+	digits, _, _ := bytes.Cut(text[start+len(trailerStart):], []byte(","))
+	n, err := strconv.ParseUint(string(digits), 10, 32)
+	return text[:start], uint32(n), err == nil
 }
 
 // EncodeState returns the content of state.json. It may reuse buf.
@@ -164,6 +179,11 @@ func diagnose(file string, text []byte, cause error) error {
 		}
 		return e
 	}
+	// A flipped bit can look like another version, but not with a valid checksum.
+	if body, sum, ok := CutTrailer(text); ok && Checksum(body) != sum {
+		e.Reason = "the checksum does not match"
+		return e
+	}
 	unknown := slices.IndexFunc(found.Features, func(f string) bool { return f != indexFeature })
 	switch {
 	case found.Protocol != protocol:
@@ -171,6 +191,9 @@ func diagnose(file string, text []byte, cause error) error {
 	case found.Version != version && found.Version != 0:
 		e.Err = queue.ErrVersion
 		e.Reason = fmt.Sprintf("version %d is not supported; this program reads version %d", found.Version, version)
+		if file == FormatFile { // it has no checksum
+			e.Reason += ". If no other release has used this store, the file is damaged: run holdfast salvage"
+		}
 	case found.Features != nil && !slices.Contains(found.Features, indexFeature):
 		e.Err = queue.ErrVersion
 		e.Reason = rules.FormatReason("index layout", layoutOf(found.Features...), firstLayout, layoutOf(indexFeature))

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
 	"example.com/holdfast/v2/internal/index"
@@ -74,11 +75,16 @@ func FuzzStoreFiles(f *testing.F) {
 func TestEveryByteOfTheStateIsChecked(t *testing.T) {
 	good := disktest.ExampleFiles(t, "../../..")[disk.StateFile]
 	for i := range good {
-		flipped := bytes.Clone(good)
-		flipped[i] ^= 1
-		for _, bad := range [][]byte{flipped, good[:i]} {
-			if _, err := disk.DecodeState(bad, nil); err == nil || unlessNamed(err) != nil {
-				t.Fatalf("damage at byte %d: got %v, want a *CorruptError", i, err)
+		damaged := [][]byte{good[:i]}
+		for bit := range 8 {
+			flipped := bytes.Clone(good)
+			flipped[i] ^= 1 << bit
+			damaged = append(damaged, flipped)
+		}
+		for _, bad := range damaged {
+			_, err := disk.DecodeState(bad, nil)
+			if !errors.Is(err, queue.ErrCorrupt) || errors.Is(err, queue.ErrVersion) || unlessNamed(err) != nil {
+				t.Fatalf("damage at byte %d: got %v, want ErrCorrupt with the file's name", i, err)
 			}
 		}
 	}

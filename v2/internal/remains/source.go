@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strconv"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
@@ -145,7 +144,7 @@ func (s *Source) Read(ctx context.Context) (*salvage.Remains, error) {
 		}
 	}
 	if tree == nil {
-		body, sum, _ := cutTrailer(s.state)
+		body, sum, _ := disk.CutTrailer(s.state)
 		survey.AddLoose(index.FlipBack(body, sum))
 	}
 	if !survey.Complete() {
@@ -185,18 +184,13 @@ func (s *Source) readState(reader *index.Reader) (*index.Tree, error) {
 	if err == nil {
 		return st.Tree, nil
 	}
-	// A flipped bit can look like another version, but not with a valid checksum.
-	body, sum, found := cutTrailer(s.state)
-	if errors.Is(err, queue.ErrVersion) && (!found || disk.Checksum(body) == sum) {
+	if errors.Is(err, queue.ErrVersion) {
 		return nil, err
 	}
 	if errors.Is(formatErr, queue.ErrVersion) {
 		return nil, formatErr
 	}
 	s.stateDamage = reasonOf(s.state, err)
-	if errors.Is(err, queue.ErrVersion) {
-		s.stateDamage = "the checksum does not match"
-	}
 	s.report(disk.StateFile, s.stateDamage)
 	return nil, nil
 }
@@ -210,19 +204,6 @@ func reasonOf(content []byte, err error) string {
 	}
 	return err.Error()
 }
-
-// cutTrailer returns the part of a state that its checksum covers, and that checksum.
-func cutTrailer(state []byte) (body []byte, sum uint32, found bool) {
-	start := bytes.LastIndex(state, []byte(trailerStart))
-	if start < 0 {
-		return state, 0, false
-	}
-	digits, _, _ := bytes.Cut(state[start+len(trailerStart):], []byte(","))
-	n, _ := strconv.ParseUint(string(digits), 10, 32) // if that fails, it does not match
-	return state[:start], uint32(n), true
-}
-
-const trailerStart = `],"sum":`
 
 // addUnreferenced adds the records of temporary files and unreferenced segments.
 // They prove nothing, but may be all that is left of a message.
