@@ -71,12 +71,12 @@ func (s *sim) explainLease(j *job, e queue.Entry) (time.Duration, string) {
 	// checkHealth expects a finding for it.
 	left := e.Deadline.Sub(s.clock.now())
 	endedByBootClock := e.Overdue && left > 0
-	if wait := left + s.reapEvery*11/10; wait > 0 && s.clock.wasSet() && !endedByBootClock {
+	if wait := left + s.longestReapInterval(); wait > 0 && s.clock.wasSet() && !endedByBootClock {
 		return wait, ""
 	}
 	// An idle worker that has postponed its reap for one jump sees the next one only
 	// when that reap is due, and postpones it again.
-	jump := s.clock.repeatedJump(s.lease + s.reapEvery*11/10)
+	jump := s.clock.repeatedJump(s.lease + s.longestReapInterval())
 	if wait := time.Until(jump.Add(2 * s.lease)); wait > 0 {
 		return wait, ""
 	}

@@ -85,8 +85,11 @@ const (
 // has to expire, or a reap is postponed by one lease after a clock jump, and the
 // next reap has to come round.
 func (p plan) recoveryBound() time.Duration {
-	return max(longestBackoff, restartDelay) + p.lease + p.reapEvery*11/10
+	return max(longestBackoff, restartDelay) + p.lease + p.longestReapInterval()
 }
+
+// longestReapInterval is reapEvery with the worker's jitter of 10%.
+func (p plan) longestReapInterval() time.Duration { return p.reapEvery * 11 / 10 }
 
 // dice makes the random choices of one goroutine.
 type dice struct{ *rand.Rand }

@@ -58,7 +58,7 @@ func (s *sim) explainExpiry(e queue.Entry) (time.Duration, string) {
 	if s.storeFault == noWorkers {
 		return indefinitely, ""
 	}
-	if wait := e.NotAfter.Sub(s.clock.now()) + s.reapEvery*11/10; wait > 0 {
+	if wait := e.NotAfter.Sub(s.clock.now()) + s.longestReapInterval(); wait > 0 {
 		return wait, ""
 	}
 	return 0, "nobody ends it"

@@ -88,7 +88,7 @@ func (s *sim) auditSchedules() {
 		// Nobody claims from a queue that is paused or has no workers, so its tick
 		// depends on a reap.
 		unclaimed := s.unconsumed(c.Queue) || s.status().Queues[c.Queue].Paused
-		if unclaimed && !now.After(deadline.Add(s.reapEvery*11/10)) {
+		if unclaimed && !now.After(deadline.Add(s.longestReapInterval())) {
 			continue
 		}
 		ticks := s.liveTicks(c)
