@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/testrun"
@@ -41,5 +42,21 @@ func TestEvidenceRecordsResult(t *testing.T) {
 				t.Errorf("got\n%swant a first row that matches %s", got, c.want)
 			}
 		})
+	}
+}
+
+func TestEvidencePageListsEveryPart(t *testing.T) {
+	names := func(file, pattern string) (found []string) {
+		text, err := os.ReadFile(filepath.Join(root, file))
+		check(t, err)
+		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
+			found = append(found, m[1])
+		}
+		return found
+	}
+	parts := names("Makefile", `(?m)^evidence-([\w-]+):`)
+	rows := names("docs/evidence.md", "(?m)^\\| `([\\w-]+)` \\|")
+	if len(parts) == 0 || !slices.Equal(rows, parts) {
+		t.Errorf("docs/evidence.md has the rows %q, but the Makefile has the parts %q", rows, parts)
 	}
 }
