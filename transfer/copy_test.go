@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -34,6 +35,11 @@ func TestEveryPairOfEngines(t *testing.T) {
 				t.Errorf("got %+v, want %+v", r, want)
 			}
 			wantCopy(t, from, to)
+			for _, f := range must(to.Health(ctx, queue.HealthOptions{})).Findings {
+				if f.Code == diag.FindingUnclaimed || f.Code == diag.FindingPaused {
+					t.Errorf("the wait for a worker did not start again: %+v", f)
+				}
+			}
 			if got, want := drain(to), drain(from); !slices.Equal(got, want) || len(got) != 10 {
 				t.Errorf("delivered %q, want %q", got, want)
 			}

@@ -302,7 +302,7 @@ func (tx *Tx) importRecord(key string, record any) {
 		r.WaitingSince = q.WaitingSince // set when its first ready message was imported
 		q.Queue = r
 		q.deleted = !ok
-		if ok && q.stored == nil { // save would skip a record that is all zero
+		if ok && q.stored == nil && r == (Queue{}) { // save would find no change
 			tx.write(key, nil, r)
 			q.stored = r
 		}
