@@ -87,7 +87,8 @@ var (
 	ErrWaiting = errors.New("the message is blocked by its children")
 
 	// ErrDamaged is returned by Load, and reported in [Claimed], when a payload
-	// is missing, truncated or altered. The message is now failed.
+	// is missing, truncated or altered. The message is now failed. Verify and
+	// package transfer also return it, but leave the message as it is.
 	ErrDamaged = errors.New("the payload is damaged")
 )
 

@@ -30,6 +30,9 @@ var refusals = sync.OnceValue(func() map[string]any {
 		"inconsistent": func(problem, key string) error {
 			return fmt.Errorf("%s %q: %w", problem, key, queue.ErrCorrupt)
 		},
+		"wrongSize": func(what, key string) error {
+			return fmt.Errorf("the %s of %q is missing or has the wrong size: %w", what, key, queue.ErrDamaged)
+		},
 	})
 	return all
 })

@@ -147,7 +147,8 @@ func (s *Store) Close() error {
 }
 
 // Verify checks records, indexes, counts and payload sizes against each other,
-// and returns queue.ErrCorrupt for the first mismatch. It changes nothing and
+// and returns the first mismatch: queue.ErrDamaged if that is a payload, which
+// affects only its message, and otherwise queue.ErrCorrupt. It changes nothing and
 // runs in short steps, so the store may be in use.
 func (s *Store) Verify(ctx context.Context) (err error) {
 	for _, check := range []string{"checkRecords", "checkIndex"} {

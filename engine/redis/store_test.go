@@ -117,8 +117,6 @@ func TestVerifyFindsDamage(t *testing.T) {
 		{"wrong counts", "queue q", "r[8], r[9] = r[8] - 1, 1"},
 		{"wrong counters", "queue q", "r[13] = 0"},
 		{"never issued", "header", "r.Fence = 0"},
-		{"damaged payload", "slot q a", "redis.call('HSET', P, r[2][1], '1')"},
-		{"damaged payload", "failed  b", "redis.call('HDEL', P, r[4][1])"},
 		{"number of payloads", "header", "redis.call('HSET', P, 'x', '1')"},
 		{"missing index entry", "slot q a", "r[2][15][1] = 5"},
 		{"missing index entry", "header", `redis.call('ZREM', I, 'failed  b\tb')`},
@@ -148,6 +146,27 @@ func TestVerifyFindsDamage(t *testing.T) {
 			f.edit("header", "r.Records, r.Entries = redis.call('HLEN', R), redis.call('ZCARD', I)")
 			if err := f.Verify(t.Context()); !errors.Is(err, queue.ErrCorrupt) || !strings.Contains(err.Error(), c.want) {
 				t.Fatalf("got %v, want ErrCorrupt with %q", err, c.want)
+			}
+		})
+	}
+}
+
+func TestDamagedPayloadGoesWithItsMessage(t *testing.T) {
+	server := startServer(t)
+	for key, script := range map[string]string{
+		"slot q a":  "redis.call('HSET', P, r[2][1], '1')",
+		"failed  b": "redis.call('HDEL', P, r[4][1])",
+	} {
+		t.Run(key, func(t *testing.T) {
+			f := newFixture(t, server)
+			defer f.Close()
+			receipt := f.lease("a")
+			f.update(queue.FailChange{Receipt: f.lease("b")})
+			f.edit(key, script)
+			f.is(f.Verify(t.Context()), queue.ErrDamaged)
+			f.update(queue.AckChange{Receipt: receipt}, queue.PurgeChange{FailedName: "b"})
+			if err := f.Verify(t.Context()); err != nil {
+				t.Error(err)
 			}
 		})
 	}

@@ -91,7 +91,8 @@ func (s *Store) ID() string { return s.db.id }
 
 // Verify runs SQLite's integrity check on the whole file, compares the indexes
 // and counts with the messages, and checks every payload's checksum. It returns
-// queue.ErrCorrupt for the first damage. It reads one snapshot, changes nothing
+// the first fault: queue.ErrDamaged if that is a payload, which affects only its
+// message, and otherwise queue.ErrCorrupt. It reads one snapshot, changes nothing
 // and does not block writers.
 func (s *Store) Verify(ctx context.Context) error {
 	return s.db.read(ctx, func(c *conn, tx *core.Tx) error {

@@ -84,7 +84,6 @@ func TestVerifyFindsDamage(t *testing.T) {
 		"UPDATE holdfast_queues SET ready = 2",
 		"UPDATE holdfast_messages SET state = 'done'",
 		"UPDATE holdfast_messages SET key_head = 1",
-		`UPDATE holdfast_payloads SET payload = '"b"'`,
 		"INSERT INTO holdfast_payloads VALUES (9, 0, '1')",
 		"DELETE FROM holdfast_store",
 		"CREATE TABLE leaked (page); PRAGMA writable_schema = ON; DELETE FROM sqlite_schema WHERE name = 'leaked'",
@@ -94,6 +93,18 @@ func TestVerifyFindsDamage(t *testing.T) {
 		must(t, s.add("a"))
 		execSQL(t, s.db.path, damage)
 		wantError(t, s.Verify(t.Context()), queue.ErrCorrupt)
+	}
+}
+
+func TestCancelRemovesADamagedPayload(t *testing.T) {
+	for _, damage := range []string{`UPDATE holdfast_payloads SET payload = '"b"'`, "DELETE FROM holdfast_payloads"} {
+		t.Log(damage)
+		s := openStore(t, newPath(t), nil)
+		must(t, s.add("a"))
+		execSQL(t, s.db.path, damage)
+		wantError(t, s.Verify(t.Context()), queue.ErrDamaged)
+		must(t, errOf(s.Cancel(t.Context(), queue.Ref{Queue: "q", ID: "a"})))
+		must(t, s.Verify(t.Context()))
 	}
 }
 

@@ -12,9 +12,9 @@ local function checkIndexed(x, member)
 end
 
 local function checkContents(key, m)
-  check(redis.call('HSTRLEN', PAYLOADS, m.Payload) == m.Size, 'missing or damaged payload of', key)
+  if redis.call('HSTRLEN', PAYLOADS, m.Payload) ~= m.Size then refuse('wrongSize', 'payload', key) end
   local c = tx.checkpointOf(m)
-  check(not c or redis.call('HSTRLEN', PAYLOADS, c.Payload) == c.Size, 'missing or damaged checkpoint of', key)
+  if c and redis.call('HSTRLEN', PAYLOADS, c.Payload) ~= c.Size then refuse('wrongSize', 'checkpoint', key) end
 end
 
 function Queue:checkMessage(key, id, m)

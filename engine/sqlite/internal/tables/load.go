@@ -8,6 +8,7 @@ import (
 
 	"example.com/holdfast/engine/sqlite/internal/overlay"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
 )
 
 // Tables implements core.Tables. Writes reach the database only in Save. After
@@ -146,7 +147,7 @@ func Verify(c Conn, tx *core.Tx) error {
 	for m := range tx.Messages {
 		for p := range m.Payloads {
 			if _, damage, err := tx.ReadPayload(p); err != nil || damage != "" {
-				return cmp.Or(err, corrupt("%s/%s: %s", m.Queue, m.ID, damage))
+				return cmp.Or(err, fmt.Errorf("%s/%s: %s: %w", m.Queue, m.ID, damage, queue.ErrDamaged))
 			}
 			used++
 		}
