@@ -46,6 +46,14 @@ type SalvageReport struct {
 		Schedules int64 `json:"schedules"` // that may have been changed or deleted
 	} `json:"lost_and_found"`
 
+	// MayLackMessages is set if damage may have taken the records of unfinished
+	// messages. What is left of those is in the lost-and-found file.
+	MayLackMessages bool `json:"may_lack_messages"`
+
+	// MayLackQueues is set if damage may have taken whole queues, with their
+	// settings and pauses. Such a queue is not listed, and is not paused.
+	MayLackQueues bool `json:"may_lack_queues"`
+
 	Queues []SalvagedQueue `json:"queues"` // by name; all are paused
 	Damage []string        `json:"damage"` // one line for each defect in the records
 }
@@ -101,7 +109,7 @@ func Salvage(ctx context.Context, from queue.DamagedStore, to queue.Store, lostA
 	if err != nil {
 		return SalvageReport{}, &SourceError{err}
 	}
-	if err := salvage.CheckOutside("lostAndFound", lostAndFound, remains.Path); err != nil {
+	if err := salvage.CheckLostPath("lostAndFound", lostAndFound, remains.Path); err != nil {
 		return SalvageReport{}, err
 	}
 	result, err := salvage.Rebuild(ctx, src, remains, time.Now().UnixMilli())
@@ -140,6 +148,8 @@ func closeIfNew(ctx context.Context, to endpoint, o Options) error {
 
 func newSalvageReport(n salvage.Counts, lost map[salvage.Kind]int64, damage []string) SalvageReport {
 	r := SalvageReport{Doubtful: n.Doubtful, FailedParents: n.FailedParents, Queues: []SalvagedQueue{}, Damage: append([]string{}, damage...)}
+	r.MayLackMessages = n.MayLackMessages
+	r.MayLackQueues = n.MayLackQueues
 	r.Proven.Pending = n.Pending
 	r.Proven.Released = n.Released
 	r.Proven.Failed = n.Failed

@@ -41,7 +41,7 @@ var errorTexts = []struct {
 	{"no such table: holdfast_", queue.ErrCorrupt},
 	{"no such index: holdfast_", queue.ErrCorrupt},
 	{"constraint failed", queue.ErrCorrupt},
-	{"file is not a database", queue.ErrVersion},
+	{"file is not a database", fmt.Errorf("it is another kind of file, or its header is damaged: %w", queue.ErrVersion)},
 	{"attempt to write a readonly database", queue.ErrReadOnly},
 	{"sql: database is closed", queue.ErrClosed},
 }

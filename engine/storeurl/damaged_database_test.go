@@ -130,14 +130,14 @@ func (s salvaged) want(t *testing.T, missing []string, damage string, kept ...st
 	}
 }
 
-func wantCorrupt(t *testing.T, url string) {
+func wantNoticed(t *testing.T, url string) {
 	t.Helper()
 	s, err := storeurl.Open(t.Context(), url, nil)
 	if err == nil {
 		err = s.(interface{ Verify(context.Context) error }).Verify(t.Context())
 		noError(t, s.Close())
 	}
-	if !errors.Is(err, queue.ErrCorrupt) {
+	if !errors.Is(err, queue.ErrCorrupt) && !errors.Is(err, queue.ErrDamaged) {
 		t.Fatalf("the damage was not noticed: %v", err)
 	}
 }
@@ -214,7 +214,7 @@ func TestSalvageRedis(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			url := newStore(t, c.script)
-			wantCorrupt(t, url)
+			wantNoticed(t, url)
 			before := server.Info("rdb_changes_since_last_save")
 			salvageURL(t, url).want(t, c.missing, c.damage, c.kept...)
 			if after := server.Info("rdb_changes_since_last_save"); after != before || after == "" {
@@ -265,7 +265,7 @@ func TestSalvageSQLite(t *testing.T) {
 		return path
 	}
 	run := func(t *testing.T, path string) salvaged {
-		wantCorrupt(t, "sqlite:"+path)
+		wantNoticed(t, "sqlite:"+path)
 		before, err := os.ReadFile(path)
 		noError(t, err)
 		out := salvageURL(t, "sqlite:"+path)
@@ -320,7 +320,7 @@ func TestSalvageSQLite(t *testing.T) {
 		pages, ids := leaves(13, payloadOf)
 		last := ids[2][0]
 		out := run(t, damaged(t, "DELETE FROM holdfast_messages WHERE id = '"+last+"'", pages[1]))
-		out.want(t, append(ids[1], last), "", `"`+ids[1][0]+`"`, payloadOf(last))
+		out.want(t, append(ids[1], last), "holdfast_payloads", `"`+ids[1][0]+`"`, payloadOf(last))
 	})
 	t.Run("truncated", func(t *testing.T) {
 		path := damaged(t, "CREATE TABLE app AS SELECT zeroblob(10000)")

@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"example.com/holdfast/internal/core"
@@ -41,6 +42,9 @@ func NewReader(from io.Reader) (*Reader, error) {
 	first, err := r.readLine()
 	if err != nil {
 		return nil, err
+	}
+	if _, err := strconv.ParseUint(string(first[len(magic):]), 10, 32); err != nil {
+		return nil, r.bad("its first line does not end with a version number")
 	}
 	if string(first) != firstLine {
 		return nil, fmt.Errorf("%w: it has version %.20q; restore it with the release that wrote it, or a later one: %w",

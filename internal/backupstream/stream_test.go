@@ -109,6 +109,10 @@ func TestOtherVersion(t *testing.T) {
 	if !errors.Is(err, queue.ErrVersion) || !errors.Is(err, ErrBackup) {
 		t.Errorf("got %v", err)
 	}
+	_, err = NewReader(strings.NewReader("holdfast-backup 1\x08text\n")) // a flipped bit in the line break
+	if errors.Is(err, queue.ErrVersion) || !errors.Is(err, ErrBackup) {
+		t.Errorf("got %v, want only ErrBackup", err)
+	}
 }
 
 // resum corrects the sum of every line that starts with one.

@@ -43,6 +43,12 @@ func ChildKey(name, parent string, position int) string {
 // NoteRange returns the bounds of the keys of all notes.
 func NoteRange() (from, to string) { return noteTable + " ", end(noteTable + " ") }
 
+// SlotRange returns the bounds of the keys of all slots.
+func SlotRange() (from, to string) { return slotTable + " ", end(slotTable + " ") }
+
+// QueueRange returns the bounds of the keys of all queues.
+func QueueRange() (from, to string) { return queueTable + " ", end(queueTable + " ") }
+
 // Removes reports whether the queue's unfinished removal is going to delete m.
 func (q Queue) Removes(m *Message) bool {
 	if q.Removal == deleteQueue {

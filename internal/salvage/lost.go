@@ -20,7 +20,7 @@ import (
 // empty, or be what an interrupted run has written. sync is (*os.File).Sync,
 // except in tests.
 func WriteLost(ctx context.Context, path string, from Source, r *Result, sync func(*os.File) error) (map[Kind]int64, error) {
-	temp := path + ".partial"
+	temp := path + partialSuffix
 	_ = os.Remove(temp) // from an interrupted run; the next call reports a failure
 	file, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -43,7 +43,8 @@ func WriteLost(ctx context.Context, path string, from Source, r *Result, sync fu
 	if err := os.Rename(temp, path); err != nil {
 		return nil, err
 	}
-	dir, err := os.Open(filepath.Dir(path))
+	parent, _ := filepath.Split(path) // unlike Dir, it keeps ".."
+	dir, err := os.Open(parent + ".")
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,9 @@ type Counts struct {
 	Pending, Released, Failed, Retained int64 // proven; Pending includes Released
 	Doubtful, FailedParents, Ended      int64
 	Queues                              []Queue
+
+	// Damage may have left no trace of some records of these tables.
+	MayLackMessages, MayLackQueues bool
 }
 
 // Queue describes a salvaged queue.
@@ -121,6 +124,8 @@ func Rebuild(ctx context.Context, from Source, r *Remains, now int64) (*Result, 
 	b.failDoubtful()
 	b.linkFlows()
 	b.writeRecords()
+	b.MayLackMessages = b.unknown(core.SlotRange())
+	b.MayLackQueues = b.unknown(core.QueueRange())
 	return &b.Result, nil
 }
 

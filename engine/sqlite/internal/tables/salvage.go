@@ -38,7 +38,7 @@ func (s Schema) NewSalvager(c Conn) (*Salvager, error) {
 		if text := err.Error(); strings.Contains(text, "unable to open database file") || strings.Contains(text, "readonly database") {
 			return nil, fmt.Errorf("SQLite needs to create files beside the database; copy it and any -wal file to a writable directory, and salvage the copy: %w", err)
 		}
-		return nil, fmt.Errorf(`the list of tables is unreadable; try ".recover" in the sqlite3 shell, and salvage its result: %w`, err)
+		return nil, fmt.Errorf(`the list of tables is unreadable; try ".recover" in the sqlite3 shell as docs/guides/damage.md describes, and salvage its result: %w`, err)
 	}
 	version, err := StoredVersion(c)
 	switch {
@@ -93,6 +93,9 @@ func (s *Salvager) Read() (*salvage.Remains, error) {
 			return nil, err
 		}
 	}
+	if err := s.checkPayloadPages(); err != nil {
+		return nil, err
+	}
 	remains := &salvage.Remains{Damage: s.damage}
 	for _, key := range slices.Sorted(maps.Keys(s.records)) {
 		remains.Records = append(remains.Records, core.Record{Key: key, Value: s.records[key]})
@@ -104,6 +107,17 @@ func (s *Salvager) Read() (*salvage.Remains, error) {
 		return slices.ContainsFunc(s.unknown, func(r [2]string) bool { return from < r[1] && r[0] < to })
 	}
 	return remains, nil
+}
+
+// checkPayloadPages reports a damaged page of holdfast_payloads. If that is an
+// inner page, it hides payloads that are intact.
+func (s *Salvager) checkPayloadPages() error {
+	err := s.queryText("SELECT payload_id FROM holdfast_payloads", nil, 1, func([][]byte) {})
+	if damaged(err) {
+		s.damage = append(s.damage, fmt.Sprintf("holdfast_payloads has lost an unknown number of rows: %v", err))
+		return nil
+	}
+	return err
 }
 
 // lose reports damage that may hide records with keys in [from, to).

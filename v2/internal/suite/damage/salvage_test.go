@@ -76,6 +76,9 @@ func TestOneBadBlockInTheOldestLevel(t *testing.T) {
 	if r.Proven.Pending < messages*99/100 || r.Proven.Pending == messages || r.Proven.Pending+r.Doubtful+r.Lost.Payloads != messages || r.Lost.Objects != 1 {
 		t.Errorf("report: %+v", r)
 	}
+	if !r.MayLackMessages || r.MayLackQueues {
+		t.Errorf("the report must warn of missing messages, but not of missing queues: %+v", r)
+	}
 }
 
 // Whatever bit it is, the messages keep their names, and nothing passes for another

@@ -64,7 +64,7 @@ func (c *command) salvage(ctx context.Context, lost string) error {
 	if c.from.Raw() == c.to.Raw() {
 		return clierr.Usagef("--to must be a new store, not the damaged one")
 	}
-	if err := cmp.Or(salvage.CheckOutside("--to", c.to.Path(), c.from.Path()), salvage.CheckOutside("--lost-and-found", lost, c.from.Path())); err != nil {
+	if err := cmp.Or(salvage.CheckOutside("--to", c.to.Path(), c.from.Path()), salvage.CheckLostPath("--lost-and-found", lost, c.from.Path())); err != nil {
 		return err
 	}
 	c.Select(c.from)
@@ -116,6 +116,12 @@ func (c *command) printSalvage(r transfer.SalvageReport, lost string) {
 		display.Plural(r.Lost.Payloads, "payload"), display.Plural(r.Lost.Objects, "damaged object"),
 		display.Plural(r.Lost.Messages, "message"), display.Plural(r.Lost.Schedules, "doubtful schedule"))
 	c.Printf("  in %s\n", display.Printable(lost))
+	if r.MayLackMessages {
+		c.Printf("unfinished messages may be missing from the new store; look for their payloads in that file\n")
+	}
+	if r.MayLackQueues {
+		c.Printf("whole queues may be missing; configure and pause any that is not listed here before you start its workers\n")
+	}
 	for _, q := range r.Queues {
 		notes := []string{q.Name + " is paused"}
 		if q.WasPaused {
@@ -128,6 +134,9 @@ func (c *command) printSalvage(r transfer.SalvageReport, lost string) {
 	}
 	if r.Doubtful+r.FailedParents > 0 {
 		c.Printf("review the failed messages: %s\n", c.Suggest("holdfast failed ls {store}"))
+	}
+	if len(r.Damage) > 0 {
+		c.Printf("keep the damaged store until you know that nothing you need is missing\n")
 	}
 	c.Printf("resume each queue when you are ready, and point your clients at %s\n", display.Printable(c.to.String()))
 }
