@@ -15,7 +15,6 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -35,16 +34,27 @@ func TestEveryPairOfEngines(t *testing.T) {
 				t.Errorf("got %+v, want %+v", r, want)
 			}
 			wantCopy(t, from, to)
-			for _, f := range must(to.Health(ctx, queue.HealthOptions{})).Findings {
-				if f.Code == diag.FindingUnclaimed || f.Code == diag.FindingPaused {
-					t.Errorf("the wait for a worker did not start again: %+v", f)
-				}
-			}
 			if got, want := drain(to), drain(from); !slices.Equal(got, want) || len(got) != 10 {
 				t.Errorf("delivered %q, want %q", got, want)
 			}
 			wantError(t, errOf(copyStore(ctx, side(fill(source())), side(to), restart)), queue.ErrNotEmpty)
 		})
+	})
+}
+
+// The queue's record arrives in the commit of its message, or in a later one.
+func TestWaitForAWorkerStartsAgain(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		for _, pageSize := range []int{100, 1} {
+			from, to := create(), create()
+			enqueue(from, "mail", "a", "", 0)
+			must(copyStore(ctx, side(from), side(to), Options{pageSize: pageSize}))
+			for _, f := range must(to.Health(ctx, queue.HealthOptions{MaxWait: 24 * time.Hour})).Findings {
+				if f.Queue != "" {
+					t.Errorf("with pages of %d: %+v", pageSize, f)
+				}
+			}
+		}
 	})
 }
 
