@@ -254,13 +254,14 @@ func TestLostAndFoundIsDurableBeforeTheStoreOpens(t *testing.T) {
 		var content []byte // at the sync of the file
 		sync := func(file *os.File) error {
 			wantClosed(t, to)
-			synced = append(synced, file.Name())
-			if file.Name() != dir {
-				content = must(os.ReadFile(file.Name()))
+			name := filepath.Clean(file.Name())
+			synced = append(synced, name)
+			if name != dir {
+				content = must(os.ReadFile(name))
 			} else if got := must(os.ReadFile(path)); len(got) == 0 || !bytes.Equal(got, content) {
 				t.Errorf("the file has %q, but %q was synced", got, content)
 			}
-			if file.Name() == failing {
+			if name == failing {
 				return errKilled
 			}
 			return nil
