@@ -29,8 +29,14 @@ import (
 type salvaged struct {
 	transfer.SalvageReport
 	store   queue.Store
-	entries map[string]queue.Entry // live and failed messages, by payload
+	all     []queue.Entry          // live and failed messages
+	entries map[string]queue.Entry // by payload; the last one if that is repeated
 	lost    string                 // the contents of the lost-and-found file, decoded
+}
+
+func (s *salvaged) add(e queue.Entry) {
+	s.all = append(s.all, e)
+	s.entries[string(e.Payload)] = e
 }
 
 func (s *salvaged) read(lostFile string) {
@@ -39,13 +45,12 @@ func (s *salvaged) read(lostFile string) {
 	for _, q := range s.Queues {
 		for _, listed := range must(s.store.List(ctx, q.Name, all)).Entries {
 			for _, e := range must(s.store.Show(ctx, q.Name, listed.ID)) {
-				s.entries[string(e.Payload)] = e
+				s.add(e)
 			}
 		}
 	}
 	for _, e := range must(s.store.ListFailed(ctx, queue.FailedFilter{AllNamespaces: true}, all)).Entries {
-		e = must(s.store.LookupFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace}))
-		s.entries[string(e.Payload)] = e
+		s.add(must(s.store.LookupFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})))
 	}
 	var lost strings.Builder
 	for text := range bytes.Lines(must(os.ReadFile(lostFile))) {
@@ -95,11 +100,15 @@ func (l *ledger) salvage(whole bool, mutate mutant) (transfer.SalvageReport, err
 
 // checkSafe checks that no message has a state that it must not have.
 func (l *ledger) checkSafe(s *salvaged) (err error) {
-	for payload, e := range s.entries {
-		j := l.jobs[payload]
+	for _, e := range s.all {
+		j := l.jobs[string(e.Payload)]
+		other := s.entries[string(e.Payload)]
 		switch {
 		case j == nil:
-			err = errors.Join(err, fmt.Errorf("the payload %s was never enqueued", payload))
+			err = errors.Join(err, fmt.Errorf("the payload %s was never enqueued", e.Payload))
+		case other.Ref() != e.Ref() && !(other.Doubtful && e.Doubtful):
+			// Damage can alter the generation in one of two copies of a doubtful record.
+			err = errors.Join(err, fmt.Errorf("%v is repeated as %v", e.Ref(), other.Ref()))
 		case e.Doubtful:
 			if e.State != queue.Failed || !strings.Contains(e.LastError, "may have been finished") {
 				err = errors.Join(err, fmt.Errorf("doubtful message %v is %s: %q", e.Ref(), e.State, e.LastError))
@@ -141,7 +150,7 @@ func (l *ledger) checkComplete(s *salvaged, payloads string, whole bool) (err er
 
 func (s *salvaged) checkReport() error {
 	var pending, failed, doubtful int64
-	for _, e := range s.entries {
+	for _, e := range s.all {
 		switch {
 		case e.Doubtful:
 			doubtful++
@@ -166,7 +175,7 @@ func (s *salvaged) checkReport() error {
 // Nothing doubtful may run.
 func (l *ledger) drain(s *salvaged) error {
 	var changes []queue.Change
-	for _, e := range s.entries {
+	for _, e := range s.all {
 		if e.State == queue.Failed && !e.Doubtful {
 			_, _ = s.store.Update(ctx, queue.ReprocessChange{FailedName: e.FailedName, Options: queue.ReprocessOptions{Namespace: e.Namespace}})
 		}
