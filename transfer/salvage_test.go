@@ -26,6 +26,7 @@ import (
 type damagedKeys struct {
 	salvage.Source
 	doubtful, gone []string
+	alter          func(*core.Message) // if set, it edits the doubtful messages
 }
 
 func (s damagedKeys) Read(ctx context.Context) (*salvage.Remains, error) {
@@ -35,6 +36,9 @@ func (s damagedKeys) Read(ctx context.Context) (*salvage.Remains, error) {
 	}
 	r.Records = slices.DeleteFunc(r.Records, func(record core.Record) bool {
 		if in(s.doubtful, record.Key) {
+			if s.alter != nil {
+				record.Value = core.EditMessages(record.Value, s.alter)
+			}
 			r.Doubtful = append(r.Doubtful, record)
 		}
 		return in(s.doubtful, record.Key) || in(s.gone, record.Key)
@@ -168,6 +172,9 @@ func TestSalvageOfACancelledFlow(t *testing.T) {
 	must(from.EnqueueFlow(ctx, flowOf("root", flowOf("parent", flowOf("child")))))
 	must(from.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "q", ID: "root"}}))
 	create := creator(t, "file")
+	alterLink := func(m *core.Message) {
+		m.Meta = &core.Meta{Children: 1, Parent: queue.Ref{Queue: "p", ID: "root", Generation: "x.0"}}
+	}
 	for _, test := range []struct {
 		damage            damagedKeys
 		removed, doubtful int64
@@ -175,9 +182,10 @@ func TestSalvageOfACancelledFlow(t *testing.T) {
 		{damagedKeys{}, 2, 0},
 		{damagedKeys{gone: []string{"note q flow:"}}, 0, 2},
 		{damagedKeys{gone: []string{"slot q parent"}}, 0, 1},
+		{damagedKeys{doubtful: []string{"slot q parent"}, alter: alterLink}, 0, 2},
 	} {
 		if r, _ := salvageKeys(t, from, create(), test.damage); r.Proven.Pending != 0 || r.Proven.Removed != test.removed || r.Doubtful != test.doubtful {
-			t.Errorf("without %q: %+v", test.damage.gone, r)
+			t.Errorf("without %q, and with doubts about %q: %+v", test.damage.gone, test.damage.doubtful, r)
 		}
 	}
 }

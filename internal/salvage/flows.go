@@ -43,6 +43,9 @@ func (b *builder) cancellation(m *message) (certain, possible bool) {
 		if parent == nil { // its own parent, if it has one, is unknown
 			return false, possible || b.cancelledFlows && b.mayBeStored(ref)
 		}
+		if !parent.proven { // its link to its own parent may be altered
+			return false, possible || b.cancelledFlows || parent.Meta.Cancelled
+		}
 		if parent.retained() {
 			break
 		}
