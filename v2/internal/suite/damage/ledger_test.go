@@ -45,7 +45,9 @@ func (s *salvaged) read(lostFile string) {
 	for _, q := range s.Queues {
 		for _, listed := range must(s.store.List(ctx, q.Name, all)).Entries {
 			for _, e := range must(s.store.Show(ctx, q.Name, listed.ID)) {
-				s.add(e)
+				if e.Ref() == listed.Ref() { // an ID can have two generations
+					s.add(e)
+				}
 			}
 		}
 	}
