@@ -4,6 +4,7 @@ package storeurl_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
@@ -130,15 +131,16 @@ func (s salvaged) want(t *testing.T, missing []string, damage string, kept ...st
 	}
 }
 
-func wantNoticed(t *testing.T, url string) {
+// wantFault checks that opening or verifying the store fails with want.
+func wantFault(t *testing.T, url string, want error) {
 	t.Helper()
 	s, err := storeurl.Open(t.Context(), url, nil)
 	if err == nil {
 		err = s.(interface{ Verify(context.Context) error }).Verify(t.Context())
 		noError(t, s.Close())
 	}
-	if !errors.Is(err, queue.ErrCorrupt) && !errors.Is(err, queue.ErrDamaged) {
-		t.Fatalf("the damage was not noticed: %v", err)
+	if !errors.Is(err, want) {
+		t.Fatalf("got %v, want %v", err, want)
 	}
 }
 
@@ -196,25 +198,26 @@ func TestSalvageRedis(t *testing.T) {
 	for name, c := range map[string]struct {
 		script, damage string
 		missing, kept  []string
+		fault          error // nil: queue.ErrCorrupt
 	}{
 		"deleted index entry": {script: "redis.call('ZPOPMAX', I)", damage: "index"},
 		"deleted index":       {script: "redis.call('DEL', I)", damage: "index"},
 		"overwritten index":   {script: "redis.call('SET', I, 'x')", damage: "index"},
 		"deleted header":      {script: "redis.call('HDEL', R, 'header')", damage: "header"},
 		"wrong counts":        {script: queueRecord + "q[8] = 3 redis.call('HSET', R, 'queue mail', cmsgpack.pack(q))"},
-		"deleted record":      {"redis.call('HDEL', R, 'slot mail id007')", "records", one, []string{payloadOf("id007")}},
+		"deleted record":      {"redis.call('HDEL', R, 'slot mail id007')", "records", one, []string{payloadOf("id007")}, nil},
 		"unreadable record": {
 			"redis.call('HSET', R, 'slot mail id007', 'garbage')", "slot mail id007", one,
-			[]string{payloadOf("id007"), base64.StdEncoding.EncodeToString([]byte("garbage"))},
+			[]string{payloadOf("id007"), base64.StdEncoding.EncodeToString([]byte("garbage"))}, nil,
 		},
 		"altered payload": {
 			"local s = cmsgpack.unpack(redis.call('HGET', R, 'slot mail id007')) redis.call('HSET', P, s[1][1], 'garbage')", "", one,
-			[]string{`"id007"`, base64.StdEncoding.EncodeToString([]byte("garbage"))},
+			[]string{`"id007"`, base64.StdEncoding.EncodeToString([]byte("garbage"))}, queue.ErrDamaged,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			url := newStore(t, c.script)
-			wantNoticed(t, url)
+			wantFault(t, url, cmp.Or(c.fault, queue.ErrCorrupt))
 			before := server.Info("rdb_changes_since_last_save")
 			salvageURL(t, url).want(t, c.missing, c.damage, c.kept...)
 			if after := server.Info("rdb_changes_since_last_save"); after != before || after == "" {
@@ -265,7 +268,7 @@ func TestSalvageSQLite(t *testing.T) {
 		return path
 	}
 	run := func(t *testing.T, path string) salvaged {
-		wantNoticed(t, "sqlite:"+path)
+		wantFault(t, "sqlite:"+path, queue.ErrCorrupt)
 		before, err := os.ReadFile(path)
 		noError(t, err)
 		out := salvageURL(t, "sqlite:"+path)
