@@ -42,7 +42,8 @@ func TestEveryPairOfEngines(t *testing.T) {
 	})
 }
 
-// The queue's record arrives in the commit of its message, or in a later one.
+// Health counts the wait for a worker from the time of the copy. With a large page,
+// one commit copies both the message and its queue's record; with a small one, two do.
 func TestWaitForAWorkerStartsAgain(t *testing.T) {
 	forEngines(t, func(t *testing.T, create func() store) {
 		for _, pageSize := range []int{100, 1} {
