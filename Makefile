@@ -37,7 +37,7 @@ evidence-file: ## explore every crash point, fault and kind of damage of the fil
 
 evidence-v1: ## the same for v1 and the doctor command, and v1 against the npm package
 	.ci/npm "$(INTEROP)"
-	HOLDFAST_FS_SAFE="$(INTEROP)" $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
+	HOLDFAST_FS_SAFE="$(INTEROP)" $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h ./v1 ./cmd/holdfast/internal/cli/doctor
 
 evidence-memory: ## compare the memory engine with the model, at full length
 	$(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h ./engine/memory

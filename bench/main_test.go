@@ -13,12 +13,12 @@ import (
 	"testing"
 
 	"example.com/holdfast/bench/load"
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 func TestMain(m *testing.M) {
 	load.Child() // does not return in a child process
-	os.Exit(leak.Main(m))
+	os.Exit(testrun.CheckLeaks(m))
 }
 
 // TestRun checks the tables, output file and cleanup of a minimal run.

@@ -20,13 +20,12 @@ import (
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
 func TestMain(m *testing.M) {
-	reexec.Main(m, map[string]func(args []string) error{"die at a step": runChild})
+	testrun.Main(m, map[string]func(args []string) error{"die at a step": runChild})
 }
 
 var operations = map[string]func(ctx context.Context, st *v2.Store, o Options) error{
@@ -72,7 +71,7 @@ func runChild(args []string) error {
 }
 
 func (s *fixture) child(call string, diesAt int) *exec.Cmd {
-	return reexec.Command(s.t, "die at a step", s.dir, call, strconv.Itoa(diesAt))
+	return testrun.RoleCommand(s.t, "die at a step", s.dir, call, strconv.Itoa(diesAt))
 }
 
 // diesAt runs an operation in a process that kills itself at a step. It returns
@@ -87,7 +86,7 @@ func (s *fixture) diesAt(call string, n int) (last string, ended bool) {
 	if err == nil {
 		return last, true
 	}
-	if reexec.KilledBy(err) == 0 {
+	if testrun.KilledBy(err) == 0 {
 		s.t.Fatalf("%s until step %d: %v", call, n, err)
 	}
 	return last, false

@@ -61,31 +61,7 @@ func (s Severity) String() string {
 // A Finding is one thing that keeps messages from running. A report has at most
 // one for each Code and Queue.
 type Finding struct {
-	// Code is stable. These concern one queue:
-	//
-	//	unclaimed        nobody has claimed ready messages for MaxWait
-	//	paused           the same, because the queue is paused
-	//	limited          the same, because of its concurrency limit
-	//	unreadable       the same, because the next one cannot be read
-	//	queue_full       a queue refuses enqueues because of its MaxPending
-	//	importing        an open import stops claims
-	//	overdue_leases   nobody has reaped expired leases
-	//	overdue_ticks    nobody has fired a due tick
-	//	unhandled_kind   workers have no handler for some messages
-	//
-	// These concern the whole store:
-	//
-	//	suspect_clock    the clock is earlier than times in the store
-	//	low_space        little disk space, inodes or server memory
-	//	stuck_lock       a writer holds the lock and does not finish
-	//	needs_recovery   a writer died inside a commit
-	//	damaged_index    a commit has found a damaged part of the index
-	//	too_few_replicas writes cannot be confirmed
-	//	async_replicas   the primary has replicas, but writes wait for none
-	//	no_sentinel      the primary works, but no Sentinel answers
-	//	unavailable      the store cannot be read
-	Code string
-
+	Code     FindingCode
 	Severity Severity
 	Queue    string    // empty: it concerns the whole store
 	Since    time.Time // when it began; zero: unknown

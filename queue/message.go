@@ -237,8 +237,8 @@ type Returned struct {
 	Attempt    uint64    // of the claim that ended
 
 	// Set by Reap.
-	Cause    string // "deadline", "worker_died", or "operator" for a reap by receipt
-	Expiries uint64 // including this one
+	Cause    ReapCause // why the lease ended
+	Expiries uint64    // including this one
 
 	UncountedExpiries uint64 // as in Delivery
 }

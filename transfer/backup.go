@@ -5,7 +5,6 @@ import (
 	"io"
 	"time"
 
-	"example.com/holdfast/internal/backupstream"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
@@ -35,7 +34,7 @@ func Backup(ctx context.Context, from queue.Store, w io.Writer, o Options) (Back
 		return BackupReport{}, err
 	}
 	o = o.withDefaults()
-	header := backupstream.Header{Store: src.id, Taken: time.Now().UTC().Truncate(time.Millisecond)}
+	header := backupHeader{Store: src.id, Taken: time.Now().UTC().Truncate(time.Millisecond)}
 	if src.file != nil {
 		settings, err := src.file.Settings(ctx)
 		if err != nil {
@@ -43,7 +42,7 @@ func Backup(ctx context.Context, from queue.Store, w io.Writer, o Options) (Back
 		}
 		header.OnDeadOwner = settings.OnDeadOwner
 	}
-	out, err := backupstream.NewWriter(w, header)
+	out, err := newBackupWriter(w, header)
 	if err != nil {
 		return BackupReport{}, err
 	}
@@ -67,17 +66,17 @@ func Backup(ctx context.Context, from queue.Store, w io.Writer, o Options) (Back
 		return BackupReport{}, err
 	}
 	r := s.report()
-	if err := out.Close(backupstream.End{Released: r.Released}); err != nil {
+	if err := out.Close(backupEnd{Released: r.Released}); err != nil {
 		return BackupReport{}, err
 	}
 	return BackupReport{header.Store, header.Taken, r.Totals, r.Skipped}, nil
 }
 
-type backupSink struct{ out *backupstream.Writer }
+type backupSink struct{ out *backupWriter }
 
 func (b backupSink) write(_ context.Context, p page) error {
 	for _, r := range p.records {
-		if err := b.out.Write(backupstream.Entry{Record: r, Skipped: p.skipped[r.Key]}); err != nil {
+		if err := b.out.Write(backupEntry{Record: r, Skipped: p.skipped[r.Key]}); err != nil {
 			return err
 		}
 	}

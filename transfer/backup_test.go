@@ -21,7 +21,6 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/engine/storeurl"
-	"example.com/holdfast/internal/backupstream"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/everyfield"
@@ -201,11 +200,11 @@ func TestRestoreReadErrorIsNotABadBackup(t *testing.T) {
 
 func TestRestoreChecksRecordsAgainstEachOther(t *testing.T) {
 	var b bytes.Buffer
-	w := must(backupstream.NewWriter(&b, backupstream.Header{Store: "forged"}))
+	w := must(newBackupWriter(&b, backupHeader{Store: "forged"}))
 	m := &core.Message{Generation: "g", Seq: 7, State: queue.Ready, Payload: &core.Payload{Data: one}}
-	check(w.Write(backupstream.Entry{Record: core.Record{Key: "slot q a", Value: core.Slot{Pending: m}}}))
-	check(w.Write(backupstream.Entry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: 7}}}))
-	check(w.Close(backupstream.End{}))
+	check(w.Write(backupEntry{Record: core.Record{Key: "slot q a", Value: core.Slot{Pending: m}}}))
+	check(w.Write(backupEntry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: 7}}}))
+	check(w.Close(backupEnd{}))
 	to := must(holdfast.Create(ctx, filepath.Join(t.TempDir(), "to"), nil))
 	defer to.Close()
 	wantError(t, errOf(Restore(ctx, &b, to, Options{})), queue.ErrCorrupt)
@@ -256,14 +255,14 @@ func TestMemoryIsBounded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "backup")
 	file := must(os.Create(path))
 	defer file.Close()
-	w := must(backupstream.NewWriter(file, backupstream.Header{Store: "generated"}))
+	w := must(newBackupWriter(file, backupHeader{Store: "generated"}))
 	payload := &core.Payload{Data: fmt.Appendf(nil, "%q", strings.Repeat("x", size))}
 	for i := range uint64(messages) {
 		m := &core.Message{Generation: fmt.Sprint("g", i), Seq: i, State: queue.Ready, EnqueuedAt: 1, Payload: payload}
-		check(w.Write(backupstream.Entry{Record: core.Record{Key: fmt.Sprintf("slot q m%05d", i), Value: core.Slot{Pending: m}}}))
+		check(w.Write(backupEntry{Record: core.Record{Key: fmt.Sprintf("slot q m%05d", i), Value: core.Slot{Pending: m}}}))
 	}
-	check(w.Write(backupstream.Entry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: messages, Counters: queue.Counters{Enqueued: messages}}}}))
-	check(w.Close(backupstream.End{}))
+	check(w.Write(backupEntry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: messages, Counters: queue.Counters{Enqueued: messages}}}}))
+	check(w.Close(backupEnd{}))
 
 	heap := func() int64 {
 		var stats runtime.MemStats

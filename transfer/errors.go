@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"example.com/holdfast/internal/backupstream"
 	"example.com/holdfast/queue"
 )
 
@@ -16,7 +15,7 @@ var (
 	// ErrBackup is returned when the input of Restore is cut off, damaged or no
 	// backup. It also matches queue.ErrDamaged if Options.SkipDamaged would get past
 	// the damage, and queue.ErrVersion for another version of the format.
-	ErrBackup = backupstream.ErrBackup
+	ErrBackup = errors.New("not a complete backup")
 
 	// ErrOpenImport is returned when the source has an unfinished v1 import, which
 	// only a restore into a file store can keep.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 
-	"example.com/holdfast/internal/backupstream"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
@@ -40,7 +39,7 @@ func Restore(ctx context.Context, r io.Reader, to queue.Store, o Options) (Backu
 }
 
 func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupReport, error) {
-	in, err := backupstream.NewReader(r)
+	in, err := newBackupReader(r)
 	if err != nil {
 		return BackupReport{}, &SourceError{err}
 	}
@@ -80,7 +79,7 @@ const fenceGap = 1 << 32
 
 // backupSource reads the records of a backup, and raises its fence.
 type backupSource struct {
-	in       *backupstream.Reader
+	in       *backupReader
 	pageSize int
 }
 
@@ -116,4 +115,15 @@ func (b backupSource) read(_ context.Context, yield func(page) error) error {
 	}
 	p.records = append(p.records, core.FenceRecord(fence))
 	return yield(p)
+}
+
+// CheckBackupHeader reads the start of r and returns nil if it is the header of
+// a backup that [Restore] can read. Use it to refuse a wrong file before
+// creating a store for it. It checks no records, and may read past the header.
+// Its error is a [SourceError] that wraps [ErrBackup] or the error of r.
+func CheckBackupHeader(r io.Reader) error {
+	if _, err := newBackupReader(r); err != nil {
+		return &SourceError{Err: err}
+	}
+	return nil
 }

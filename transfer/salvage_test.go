@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/salvage"
-	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -131,7 +131,7 @@ func TestDoubtfulMessagesAreReprocessedOnlyByName(t *testing.T) {
 		}
 
 		wantError(t, errOf(to.Update(ctx, queue.ReprocessChange{FailedName: "doubt-child"})), queue.ErrDoubtful)
-		must(triage.Reprocess.Step(ctx, to, must(triage.Select(ctx, to, triage.Filter{})), func(triage.Target, error) {}))
+		must(ops.Reprocess.Step(ctx, to, must(ops.Select(ctx, to, ops.Filter{})), func(ops.Target, error) {}))
 		wantState(t, to, "q", "failed", queue.Ready)
 		for _, id := range []string{"root", "parent", "doubt-child", "doubt-parent", "doubt-other"} {
 			wantState(t, to, "q", id, queue.Failed)

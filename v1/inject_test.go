@@ -9,7 +9,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -31,7 +31,7 @@ func TestCrashExplorerDetectsFaults(t *testing.T) {
 		inject.DropDirSync:  "load",
 	} {
 		t.Run(string(fault), func(t *testing.T) {
-			reexec.MustFail(t, `image=.*Check: `, func() {
+			testrun.MustFail(t, `image=.*Check: `, func() {
 				explore.Explore(t, faultyScenario(scenario, fault), explore.Options{})
 			})
 		})
@@ -39,7 +39,7 @@ func TestCrashExplorerDetectsFaults(t *testing.T) {
 }
 
 func TestErrorInjectionDetectsFaults(t *testing.T) {
-	reexec.MustFail(t, `fail-at-\d+-EIO.*Check: `, func() {
+	testrun.MustFail(t, `fail-at-\d+-EIO.*Check: `, func() {
 		explore.ExploreErrors(t, faultyScenario("enqueue", inject.IgnoreSyncError),
 			explore.Options{Errnos: []syscall.Errno{syscall.EIO}})
 	})

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -120,7 +120,7 @@ func TestInteropAgree(t *testing.T) {
 
 func TestInteropDetectsFaults(t *testing.T) {
 	interopNode(t)
-	reexec.MustFail(t, "javascript left", func() {
+	testrun.MustFail(t, "javascript left", func() {
 		c := agreeCase{call: "enqueue", before: func(interopDirs) error { return nil }}
 		c.check(t, newInteropPeer(t), inject.RenameByLink)
 	})

@@ -9,12 +9,12 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"example.com/holdfast/internal/jsoncheck"
+	"example.com/holdfast/internal/rules"
 )
 
 // checkJSON returns ErrInvalidJSON unless text is one JSON value in UTF-8.
 func checkJSON(file string, text []byte) error {
-	if err := jsoncheck.Check(text, jsoncheck.MaxDepth); err != nil {
+	if err := rules.CheckJSON(text, rules.MaxJSONDepth); err != nil {
 		return &Error{File: file, What: ErrInvalidJSON, Why: err.Error()}
 	}
 	return nil

@@ -5,7 +5,6 @@ package holdfast
 import (
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
@@ -13,14 +12,14 @@ import (
 // functions.
 var roles = map[string]func(args []string) error{}
 
-func TestMain(m *testing.M) { reexec.Main(m, roles) }
+func TestMain(m *testing.M) { testrun.Main(m, roles) }
 
-type process = reexec.Process
+type process = testrun.Process
 
 var (
-	child    = reexec.Command
-	start    = reexec.Start
-	killedBy = reexec.KilledBy
+	child    = testrun.RoleCommand
+	start    = testrun.StartRole
+	killedBy = testrun.KilledBy
 
 	skip         = testrun.Skip
 	exhaustive   = testrun.Exhaustive

@@ -15,7 +15,6 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -160,7 +159,7 @@ func TestClaimNamesUnreadablePayload(t *testing.T) {
 	w.Arm(faultfs.FailMatching(isPayload, syscall.EIO, 1000))
 	storetest.WantError(t, "claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/a")
 	h, err := s.Health(ctx, queue.HealthOptions{MaxWait: time.Nanosecond})
-	if err != nil || h.Severity() != queue.Problem || h.Findings[0].Code != diag.FindingUnreadable || !strings.Contains(h.Findings[0].Detail, "mail/a") {
+	if err != nil || h.Severity() != queue.Problem || h.Findings[0].Code != queue.FindingUnreadable || !strings.Contains(h.Findings[0].Detail, "mail/a") {
 		t.Errorf("health: %+v, %v; want it to name mail/a", h, err)
 	}
 	mustDo(t, second(s.Cancel(ctx, queue.Ref{Queue: "mail", ID: "a"})))

@@ -14,7 +14,6 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
@@ -24,7 +23,6 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 	"example.com/holdfast/v2/internal/seam"
 	"example.com/holdfast/v2/internal/storetest"
-	"example.com/holdfast/v2/internal/storetest/modeltest"
 )
 
 func init() { roles["read by path"] = readByPath }
@@ -76,7 +74,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 			defer h.Close()
 			for n := range each {
 				id := fmt.Sprintf("e%d-%d", i, n)
-				if _, err := h.Enqueue(context.Background(), "mail", queue.Message{ID: id, Payload: modeltest.PayloadOf(id)}); err != nil {
+				if _, err := h.Enqueue(context.Background(), "mail", queue.Message{ID: id, Payload: storetest.PayloadOf(id)}); err != nil {
 					t.Errorf("%s: %v", id, err)
 				}
 				switch n % 3 {
@@ -85,7 +83,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 						t.Errorf("%s: %v", id, err)
 					}
 				case 2:
-					_, err := h.Enqueue(context.Background(), "mail", queue.Message{ID: id, Payload: modeltest.PayloadOf(id), IfExists: queue.Replace})
+					_, err := h.Enqueue(context.Background(), "mail", queue.Message{ID: id, Payload: storetest.PayloadOf(id), IfExists: queue.Replace})
 					if err != nil {
 						t.Errorf("%s: %v", id, err)
 					}
@@ -138,7 +136,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 	}
 	got := mustClaim(t, s, "mail", queue.ClaimOptions{Max: enqueuers * each})
 	for _, d := range got {
-		if string(d.Payload) != string(modeltest.PayloadOf(d.Receipt.ID)) {
+		if string(d.Payload) != string(storetest.PayloadOf(d.Receipt.ID)) {
 			t.Errorf("%s: %s", d.Receipt.ID, d.Payload)
 		}
 	}
@@ -171,7 +169,7 @@ func TestCollectIsDeferredByAProcess(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("a"), small("b"))
 	_, err := s.Clear(t.Context(), "mail", queue.ClearOptions{})
 	mustDo(t, err)
-	reader := reexec.Start(t, "read by path", dir)
+	reader := testrun.StartRole(t, "read by path", dir)
 	if line := reader.Line(t); line != "shared" {
 		t.Fatalf("the reader printed %q", line)
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/enginetest/conformance"
-	"example.com/holdfast/internal/enginetest/workertest"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/notify"
 	"example.com/holdfast/v2/internal/seam"
@@ -27,7 +26,7 @@ func runConformance(t *testing.T, config index.Config) {
 	conformance.Run(t, engineWith(config))
 }
 
-func TestWorker(t *testing.T) { workertest.Run(t, engineWith(index.DefaultConfig)) }
+func TestWorker(t *testing.T) { conformance.RunWorker(t, engineWith(index.DefaultConfig)) }
 
 func engineWith(config index.Config) func(*testing.T) conformance.Engine {
 	return func(t *testing.T) conformance.Engine {

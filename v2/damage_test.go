@@ -11,7 +11,6 @@ import (
 	"slices"
 	"testing"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -42,7 +41,7 @@ func TestOtherQueuesWorkBesideADamagedBlock(t *testing.T) {
 	storetest.WantError(t, "Show", second(s.Show(ctx, "mail", id)), queue.ErrCorrupt, segment)
 	health, err := s.Health(ctx, queue.HealthOptions{})
 	mustDo(t, err)
-	if len(health.Findings) != 1 || health.Findings[0].Code != diag.FindingDamagedIndex {
+	if len(health.Findings) != 1 || health.Findings[0].Code != queue.FindingDamagedIndex {
 		t.Fatalf("got findings %+v", health.Findings)
 	}
 	wantMentions(t, health.Findings[0].Detail, segment)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -102,7 +101,7 @@ func (c *healthCheck) load(ctx context.Context) (err error) {
 func (c *healthCheck) addDamage(report *core.Report) {
 	for _, d := range c.view.base.Tree.Damaged() {
 		report.Add(queue.Finding{
-			Code: diag.FindingDamagedIndex, Severity: queue.Problem,
+			Code: queue.FindingDamagedIndex, Severity: queue.Problem,
 			Detail: fmt.Sprintf("%s is damaged (%s); calls that need its records fail, and no space is freed", disk.IndexPath(d.Object), d.Reason),
 			Remedy: "put that file back from a copy of the store; or stop all programs and move what is intact into a new store with holdfast salvage",
 		})
@@ -127,7 +126,7 @@ func (c *healthCheck) addLock(ctx context.Context, report *core.Report) error {
 func (c *healthCheck) needsRecovery(dead Owner) queue.Finding {
 	s := c.store
 	f := queue.Finding{
-		Code: diag.FindingNeedsRecovery, Severity: queue.Outage, Since: dead.Since,
+		Code: queue.FindingNeedsRecovery, Severity: queue.Outage, Since: dead.Since,
 		Detail: (&StaleLockError{Owner: dead}).Reason(),
 		Remedy: "run holdfast recover; to recover unattended in future, run holdfast set on_dead_owner=recover",
 	}
@@ -141,7 +140,7 @@ func (c *healthCheck) needsRecovery(dead Owner) queue.Finding {
 }
 
 func (c *healthCheck) stuckLock(state disk.LockState) (f queue.Finding, stuck bool) {
-	f = queue.Finding{Code: diag.FindingStuckLock, Severity: queue.Outage}
+	f = queue.Finding{Code: queue.FindingStuckLock, Severity: queue.Outage}
 	file := disk.LockFile
 	switch owner := state.Owner; {
 	case state.Blocker == disk.NoBlocker:

@@ -10,8 +10,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
-	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -43,10 +42,10 @@ func TestHealthOfStoppedProcess(t *testing.T) {
 	clock := &wakeClock{}
 	clock.set.Store(int64(core.SlowCommit))
 	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: clock}))
-	writer := reexec.Start(t, "stop in a commit", dir)
+	writer := testrun.StartRole(t, "stop in a commit", dir)
 	writer.Line(t)
 	before := storetest.TreeOf(t, dir)
-	wantOnly := func(code string) {
+	wantOnly := func(code queue.FindingCode) {
 		t.Helper()
 		h, err := s.Health(t.Context(), queue.HealthOptions{})
 		if err != nil || len(h.Findings) != 1 || h.Findings[0].Code != code {
@@ -55,8 +54,8 @@ func TestHealthOfStoppedProcess(t *testing.T) {
 		wantMentions(t, h.Findings[0].Detail, fmt.Sprint("pid ", writer.Cmd.Process.Pid))
 		storetest.Unchanged(t, dir, before)
 	}
-	wantOnly(diag.FindingStuckLock)
+	wantOnly(queue.FindingStuckLock)
 	writer.Kill(t)
-	wantOnly(diag.FindingNeedsRecovery)
+	wantOnly(queue.FindingNeedsRecovery)
 	mustDo(t, second(s.Recover(t.Context())))
 }

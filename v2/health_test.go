@@ -13,7 +13,6 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -62,7 +61,7 @@ func TestHealthNamesStoppedWriter(t *testing.T) {
 				for _, s := range []*holdfast.Store{sc.Store, reader} {
 					h, err := s.Health(t.Context(), queue.HealthOptions{})
 					mustDo(t, err)
-					if f := h.Findings[0]; f.Code != diag.FindingStuckLock || f.Since.IsZero() {
+					if f := h.Findings[0]; f.Code != queue.FindingStuckLock || f.Since.IsZero() {
 						t.Errorf("got %+v", f)
 					}
 				}

@@ -17,8 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
-	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -79,7 +78,7 @@ func holdAndRun(args []string) error {
 		return err
 	}
 	cmd := exec.Command(exe)
-	cmd.Env = append(os.Environ(), reexec.Env+"=stay")
+	cmd.Env = append(os.Environ(), testrun.RoleEnv+"=stay")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if args[1] == "inherits" {
 		cmd.ExtraFiles = []*os.File{file}
@@ -94,9 +93,9 @@ func holdAndRun(args []string) error {
 }
 
 // startHolder starts a child and returns its holder once it is ready.
-func startHolder(t *testing.T, role string, args ...string) (*reexec.Process, disk.Token) {
+func startHolder(t *testing.T, role string, args ...string) (*testrun.Process, disk.Token) {
 	t.Helper()
-	p := reexec.Start(t, role, args...)
+	p := testrun.StartRole(t, role, args...)
 	name, ok := disk.ParseToken(p.Line(t))
 	if line := p.Line(t); !ok || line != "here" {
 		t.Fatalf("holder %v, %v, %q", name, ok, line)
@@ -149,9 +148,9 @@ func TestHoldersWhileSweeping(t *testing.T) {
 	const processes, restarts = 8, 12
 	b := osHolderFixture(t)
 	checker := b.process(t)
-	children := make([]*reexec.Process, processes)
+	children := make([]*testrun.Process, processes)
 	for i := range children {
-		children[i] = reexec.Start(t, "hold many", b.dir, fmt.Sprint(restarts))
+		children[i] = testrun.StartRole(t, "hold many", b.dir, fmt.Sprint(restarts))
 	}
 	ended := make(chan error, processes)
 	for _, p := range children {
@@ -258,8 +257,8 @@ func TestReapAfterKill(t *testing.T) {
 	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: storetest.FixedClock{At: seam.SystemClock{}.Now()}}))
 	ctx := t.Context()
 	mustDo(t, second(s.EnqueueBatch(ctx, "mail", storetest.Smalls(100))))
-	lines, err := reexec.Start(t, "claim and die", dir).Rest()
-	if reexec.KilledBy(err) != unix.SIGKILL || len(lines) != 4 {
+	lines, err := testrun.StartRole(t, "claim and die", dir).Rest()
+	if testrun.KilledBy(err) != unix.SIGKILL || len(lines) != 4 {
 		t.Fatalf("%v %q", err, lines)
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{})
@@ -273,7 +272,7 @@ func TestReapAfterKill(t *testing.T) {
 	for i, line := range lines {
 		old, err := queue.ParseReceipt(line)
 		mustDo(t, err)
-		if b := back[i]; b.Cause != diag.ByWorkerDeath || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
+		if b := back[i]; b.Cause != queue.ReapedByWorkerDeath || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
 			t.Errorf("reaped %+v, want attempt %d of %s because its holder died", b, old.Attempt, old.ID)
 		}
 	}

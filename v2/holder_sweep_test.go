@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -100,7 +99,7 @@ func TestSweepWaitsForTheCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	back, err := s.Reap(t.Context(), queue.ReapOptions{})
-	if err != nil || len(back) != 1 || back[0].Cause != diag.ByWorkerDeath {
+	if err != nil || len(back) != 1 || back[0].Cause != queue.ReapedByWorkerDeath {
 		t.Errorf("second Reap = %+v, %v; want one lease of a dead holder", back, err)
 	}
 }

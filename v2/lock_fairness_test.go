@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -28,9 +28,9 @@ func TestHandOvers(t *testing.T) {
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	mustDo(t, err)
 	last := st.Revision + commits
-	children := make([]*reexec.Process, processes)
+	children := make([]*testrun.Process, processes)
 	for i := range children {
-		children[i] = reexec.Start(t, "hand over", dir, fmt.Sprint(last))
+		children[i] = testrun.StartRole(t, "hand over", dir, fmt.Sprint(last))
 		children[i].Line(t) // it is ready
 	}
 	for _, p := range children {

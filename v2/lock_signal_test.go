@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/seam"
@@ -64,7 +64,7 @@ func TestLockWaitSurvivesSignals(t *testing.T) {
 	s, dir := storetest.New(t, nil)
 	lock := storetest.OpenLock(t, dir)
 	lock.Lock(t)
-	p := reexec.Start(t, "signalled waiter", dir)
+	p := testrun.StartRole(t, "signalled waiter", dir)
 	if got := p.Line(t); got != "waiting" {
 		t.Fatalf("got %q, want the child to wait", got)
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -62,7 +62,7 @@ func TestTicksAndLimitsAcrossProcesses(t *testing.T) {
 		s.Configure(ctx, "rate", queue.Settings{Rate: 2, Per: time.Minute}), s.Configure(ctx, "slots", queue.Settings{Concurrency: 3}))
 	mustEnqueue(t, s, "rate", storetest.Smalls(20)...)
 	mustEnqueue(t, s, "slots", storetest.Smalls(20)...)
-	workers := []*reexec.Process{reexec.Start(t, "claim at", dir), reexec.Start(t, "claim at", dir), reexec.Start(t, "claim at", dir)}
+	workers := []*testrun.Process{testrun.StartRole(t, "claim at", dir), testrun.StartRole(t, "claim at", dir), testrun.StartRole(t, "claim at", dir)}
 	for minute := 1; minute <= 5; minute++ {
 		for name, want := range map[string]int{"ticks": 1, "rate": 2, "slots": 3} {
 			for _, p := range workers {

@@ -17,7 +17,6 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
@@ -68,7 +67,7 @@ func TestExampleProgramSurvivesKills(t *testing.T) {
 
 	unsent, accepted, stale := map[string]bool{}, 0, 0
 	for range kills {
-		p := reexec.Start(t, "example program", dir)
+		p := testrun.StartRole(t, "example program", dir)
 		send := func() {
 			_, err := fmt.Fprintln(p.In)
 			check(t, err)
@@ -91,7 +90,7 @@ func TestExampleProgramSurvivesKills(t *testing.T) {
 		}
 		check(t, p.Cmd.Process.Kill())
 		lines, err := p.Rest()
-		if reexec.KilledBy(err) != syscall.SIGKILL {
+		if testrun.KilledBy(err) != syscall.SIGKILL {
 			t.Fatalf("the program exited unexpectedly: %v", err)
 		}
 		for _, to := range lines {
@@ -104,7 +103,7 @@ func TestExampleProgramSurvivesKills(t *testing.T) {
 		}
 	}
 
-	p := reexec.Start(t, "example program", dir)
+	p := testrun.StartRole(t, "example program", dir)
 	check(t, p.In.Close())
 	delete(unsent, p.Line(t))
 	status, err := store.Wait(ctx, queue.WaitOptions{})

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -106,7 +105,7 @@ func TestUpdateUncertain(t *testing.T) {
 		t.Fatalf("resolve: %v, %v", yes, err)
 	}
 	loaded := u.Applied[0].Claimed.Deliveries
-	if len(loaded) != 1 || loaded[0].Receipt.ID != "m005" || u.Applied[2].Returned.Cause != diag.ByOperator || u.Applied[5].Returned.FailedName != "m004" {
+	if len(loaded) != 1 || loaded[0].Receipt.ID != "m005" || u.Applied[2].Returned.Cause != queue.ReapedByOperator || u.Applied[5].Returned.FailedName != "m004" {
 		t.Errorf("outcomes %+v", u.Applied)
 	}
 	mustDo(t, s.Ack(t.Context(), loaded[0].Receipt), s.Release(t.Context(), d[2].Receipt, queue.ReleaseOptions{}))

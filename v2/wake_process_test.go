@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -79,7 +78,7 @@ func TestHandlesWakeByEvent(t *testing.T) {
 func TestProcessesWakeByEvent(t *testing.T) {
 	s, dir := storetest.New(t, nil)
 	byEvent(t, dir, holdfast.Open)
-	p := reexec.Start(t, "park", dir)
+	p := testrun.StartRole(t, "park", dir)
 	for _, id := range []string{"a", "b", "c"} {
 		if got := p.Line(t); got != "parked" {
 			t.Fatalf("got %q", got)

@@ -8,10 +8,10 @@ import (
 	"net/url"
 	"time"
 
-	"example.com/holdfast/internal/monitor"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/web/internal/api"
 	"example.com/holdfast/web/internal/dashboard"
+	"example.com/holdfast/web/internal/monitor"
 	"example.com/holdfast/worker"
 )
 

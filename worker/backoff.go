@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"example.com/holdfast/internal/backoff"
 	"example.com/holdfast/internal/rules"
 )
 
@@ -50,7 +49,7 @@ func (p RetryPolicy) checked() (RetryPolicy, error) {
 }
 
 // longest returns the maximum delay for a message with n earlier failures.
-func (p RetryPolicy) longest(n uint64) time.Duration { return backoff.Doubled(p.Base, p.Max, n) }
+func (p RetryPolicy) longest(n uint64) time.Duration { return rules.Doubled(p.Base, p.Max, n) }
 
 // Backoff limits for failed store calls.
 const (
@@ -70,7 +69,7 @@ type callBackoff struct {
 // fail records a failure and returns the pause before the next try. Jitter
 // keeps workers that failed together from retrying together.
 func (p *callBackoff) fail(now time.Time, s hooks) time.Duration {
-	pause := backoff.Doubled(firstPause, longestPause, uint64(p.failures))
+	pause := rules.Doubled(firstPause, longestPause, uint64(p.failures))
 	pause -= s.draw(pause / 2)
 	p.failures++
 	p.after = now.Add(pause)

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/memory"
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -270,4 +270,4 @@ func (s *fixture) cancel(id string) {
 	must(s.store.Cancel(s.t.Context(), queue.Ref{Queue: "mail", ID: id}))
 }
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }

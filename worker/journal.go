@@ -11,7 +11,6 @@ import (
 
 	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/steplog"
 	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
@@ -29,7 +28,7 @@ type journal struct {
 
 	mu         sync.Mutex
 	checkpoint []byte         // as delivered, or the encoding of steps
-	steps      []steplog.Step // decoded by the first step
+	steps      []rules.Step   // decoded by the first step
 	used       map[string]int // the names in this attempt, with the number of their call
 	calls      int
 	stopped    error // why no further step may start
@@ -47,7 +46,7 @@ func journalOf(ctx context.Context) (*journal, error) {
 
 // begin reserves a name, and returns its step if an earlier call has finished it.
 // Otherwise the caller may run the step.
-func (j *journal) begin(ctx context.Context, name string) (*steplog.Step, error) {
+func (j *journal) begin(ctx context.Context, name string) (*rules.Step, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.stopped != nil {
@@ -68,7 +67,7 @@ func (j *journal) begin(ctx context.Context, name string) (*steplog.Step, error)
 
 // find returns the finished step with a name, or nil. It returns an error if
 // such a step must not run.
-func (j *journal) find(name string) (_ *steplog.Step, err error) {
+func (j *journal) find(name string) (_ *rules.Step, err error) {
 	if name == "" {
 		return nil, fmt.Errorf("its name must not be empty: %w", queue.ErrInvalidName)
 	}
@@ -76,7 +75,7 @@ func (j *journal) find(name string) (_ *steplog.Step, err error) {
 		return nil, err
 	}
 	if j.used == nil {
-		j.steps, err = steplog.Decode(j.checkpoint)
+		j.steps, err = rules.DecodeSteps(j.checkpoint)
 		if err != nil {
 			return nil, fmt.Errorf("%v; reprocess the message from the start: %w", err, queue.ErrInvalidPayload)
 		}
@@ -85,7 +84,7 @@ func (j *journal) find(name string) (_ *steplog.Step, err error) {
 	if _, repeated := j.used[name]; repeated {
 		return nil, fmt.Errorf("this attempt has already used the name; in a loop, add the index to it: %w", queue.ErrInvalid)
 	}
-	if i := slices.IndexFunc(j.steps, func(s steplog.Step) bool { return s.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(j.steps, func(s rules.Step) bool { return s.Name == name }); i >= 0 {
 		return new(j.steps[i]), nil
 	}
 	// Do not start work that cannot be recorded even without a result.
@@ -93,13 +92,13 @@ func (j *journal) find(name string) (_ *steplog.Step, err error) {
 	return nil, err
 }
 
-func (j *journal) newStep(name string, result []byte) steplog.Step {
-	return steplog.Step{Name: name, Attempt: j.receipt.Attempt, At: time.Now().UnixMilli(), Result: result}
+func (j *journal) newStep(name string, result []byte) rules.Step {
+	return rules.Step{Name: name, Attempt: j.receipt.Attempt, At: time.Now().UnixMilli(), Result: result}
 }
 
 // encodeWith returns the checkpoint that also records s.
-func (j *journal) encodeWith(s steplog.Step) ([]byte, error) {
-	checkpoint, err := steplog.Encode(append(slices.Clip(j.steps), s))
+func (j *journal) encodeWith(s rules.Step) ([]byte, error) {
+	checkpoint, err := rules.EncodeSteps(append(slices.Clip(j.steps), s))
 	if err != nil {
 		return nil, fmt.Errorf("its result is not valid JSON: %w", queue.ErrInvalidPayload)
 	}
@@ -146,7 +145,7 @@ func (a *noSpace) Unwrap() error { return a.err }
 
 func (a *noSpace) verdict(v verdict) verdict { return snooze{longestPause}.verdict(v) }
 
-func (j *journal) add(s steplog.Step) (position int, _ error) {
+func (j *journal) add(s rules.Step) (position int, _ error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	checkpoint, err := j.encodeWith(s)

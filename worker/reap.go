@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -80,7 +79,7 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	w.reaping.reset()
 	w.delays = 0
 	for _, r := range returned {
-		why := errors.New(diag.DescribeReap(r.Cause))
+		why := errors.New(r.Cause.Describe())
 		if r.Cancelled {
 			why = fmt.Errorf("%w: %w", why, ErrCancelled)
 		}

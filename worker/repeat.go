@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"example.com/holdfast/internal/backoff"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -66,7 +66,7 @@ func (r *repeats) repeatedFault(e Event, now time.Time) bool {
 	log.seen = now
 	repeated := now.Before(log.next)
 	if !repeated {
-		log.next = now.Add(backoff.Doubled(firstLogInterval, longestLogInterval, log.lines))
+		log.next = now.Add(rules.Doubled(firstLogInterval, longestLogInterval, log.lines))
 		log.lines++
 	}
 	if r.faults == nil {

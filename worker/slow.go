@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/holdfast/internal/backoff"
+	"example.com/holdfast/internal/rules"
 )
 
 // slowAfter is how long a store call may take before the worker reports it.
@@ -54,7 +54,7 @@ func (w *worker) reportSlow() {
 		return
 	}
 	w.emit(Event{Kind: eventStoreSlow, Op: oldest.op, Elapsed: w.now.Sub(oldest.began)}, "")
-	s.next = w.now.Add(backoff.Doubled(slowAfter, longestLogInterval, uint64(s.reported)))
+	s.next = w.now.Add(rules.Doubled(slowAfter, longestLogInterval, uint64(s.reported)))
 	s.reported++
 	w.due(s.next) // sets the timer
 }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/steplog"
 	"example.com/holdfast/queue"
 )
 
@@ -49,7 +48,7 @@ func returning[T any](value T) func(context.Context) (T, error) {
 }
 
 func stepNames(checkpoint []byte) (names []string) {
-	for _, s := range must(steplog.Decode(checkpoint)) {
+	for _, s := range must(rules.DecodeSteps(checkpoint)) {
 		names = append(names, s.Name)
 	}
 	return names

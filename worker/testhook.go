@@ -4,16 +4,16 @@ import (
 	"context"
 	"time"
 
-	"example.com/holdfast/internal/testhook"
+	"example.com/holdfast/internal/clock"
 )
 
 // from returns s with the replacements that another package's test has put in
 // ctx.
 func (s hooks) from(ctx context.Context) hooks {
-	if now := testhook.Clock(ctx); now != nil {
+	if now := clock.WallFrom(ctx); now != nil {
 		s.wall = func(time.Time) time.Time { return now() }
 	}
-	if draw := testhook.Draw(ctx); draw != nil {
+	if draw := clock.JitterFrom(ctx); draw != nil {
 		s.draw = draw
 	}
 	return s

@@ -3,7 +3,7 @@ package worker
 import (
 	"time"
 
-	"example.com/holdfast/internal/backoff"
+	"example.com/holdfast/internal/rules"
 )
 
 // A message of an unknown kind is released for a random time between half of a
@@ -30,7 +30,7 @@ func (unknownKind) Error() string { return "no handler is registered for this ki
 
 func (unknownKind) verdict(v verdict) verdict {
 	v.action = ActionUnhandled
-	v.most = backoff.Doubled(firstUnhandledDelay, longestUnhandledDelay, v.uncounted)
+	v.most = rules.Doubled(firstUnhandledDelay, longestUnhandledDelay, v.uncounted)
 	v.least = v.most / 2
 	return v
 }

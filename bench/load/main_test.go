@@ -6,10 +6,10 @@ import (
 	"os"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 func TestMain(m *testing.M) {
 	Child() // does not return in a child process
-	os.Exit(leak.Main(m))
+	os.Exit(testrun.CheckLeaks(m))
 }

@@ -12,10 +12,10 @@ import (
 	"example.com/holdfast/bench/load"
 	"example.com/holdfast/bench/measure"
 	"example.com/holdfast/bench/peer"
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 func TestFigure(t *testing.T) {
 	for x, want := range map[float64]string{

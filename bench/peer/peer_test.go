@@ -12,11 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 // forEachPeer runs f as a subtest for every available peer that matches.
 func forEachPeer(t *testing.T, match func(Peer) bool, f func(t *testing.T, p Peer)) {

@@ -6,12 +6,11 @@ import (
 
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
-	"example.com/holdfast/internal/enginetest/workertest"
 )
 
 func TestConformance(t *testing.T) { conformance.Run(t, openEngine) }
 
-func TestWorker(t *testing.T) { workertest.Run(t, openEngine) }
+func TestWorker(t *testing.T) { conformance.RunWorker(t, openEngine) }
 
 func openEngine(t *testing.T) conformance.Engine {
 	clock := history.NewClock()

@@ -7,11 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/redistest"
-	"example.com/holdfast/internal/enginetest/workertest"
-	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
 )
 
@@ -34,7 +33,7 @@ func startServer(t *testing.T) *redistest.Server {
 func newFixture(t *testing.T, server *redistest.Server) *fixture {
 	f := &fixture{t: t, server: server, clock: history.NewClock(), url: server.URL(rand.Text()) + "&accept_data_loss=true&timeout=2m"}
 	var err error
-	f.Store, err = Create(testhook.WithClock(t.Context(), f.clock.Now), f.url, nil)
+	f.Store, err = Create(clock.WithWall(t.Context(), f.clock.Now), f.url, nil)
 	f.is(err, nil)
 	f.records, f.index, f.payloads = f.r.keys[0], f.r.keys[1], f.r.keys[2]
 	t.Cleanup(func() {
@@ -62,7 +61,7 @@ func TestConformanceWithoutFunctions(t *testing.T) {
 	conformance.RunSample(t, engineOn(server), 20)
 }
 
-func TestWorker(t *testing.T) { workertest.Run(t, engineOn(startServer(t))) }
+func TestWorker(t *testing.T) { conformance.RunWorker(t, engineOn(startServer(t))) }
 
 func engineOn(server *redistest.Server) func(*testing.T) conformance.Engine {
 	return func(t *testing.T) conformance.Engine {

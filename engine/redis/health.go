@@ -6,7 +6,6 @@ import (
 
 	"example.com/holdfast/engine/redis/internal/conn"
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -46,7 +45,7 @@ func (s *Store) addServer(ctx context.Context, report *core.Report, o queue.Heal
 	addFailoverRisks(report, server)
 	if server.DiskError != "" {
 		report.Add(queue.Finding{
-			Code: diag.FindingUnavailable, Severity: queue.Outage,
+			Code: queue.FindingUnavailable, Severity: queue.Outage,
 			Detail: fmt.Sprintf("%s refuses changes because it cannot write to its disk: %s", server.Addr, server.DiskError),
 			Remedy: "free space on the server's disk, or correct the error in the server's log",
 		})
@@ -78,7 +77,7 @@ func (s *Store) addServer(ctx context.Context, report *core.Report, o queue.Heal
 }
 
 func addReplicas(report *core.Report, server conn.ServerState) {
-	f := queue.Finding{Code: diag.FindingReplicas, Severity: queue.Outage}
+	f := queue.Finding{Code: queue.FindingReplicas, Severity: queue.Outage}
 	const repair = "restart, continue or replace the missing replicas; or accept weaker durability and lower "
 	switch {
 	case server.Responding < server.Required:
@@ -97,14 +96,14 @@ func addReplicas(report *core.Report, server conn.ServerState) {
 func addFailoverRisks(report *core.Report, server conn.ServerState) {
 	if server.Connected > 0 && server.Required <= 0 {
 		report.Add(queue.Finding{
-			Code: diag.FindingAsyncReplicas, Severity: queue.Warning,
+			Code: queue.FindingAsyncReplicas, Severity: queue.Warning,
 			Detail: fmt.Sprintf("%s has replicas (%d connected), but changes wait for none, so a failover can lose confirmed changes", server.Addr, server.Connected),
 			Remedy: fmt.Sprintf("set replicas=%d in every client's URL, with confirm=memory if the replicas have no append-only file", server.Connected),
 		})
 	}
 	if server.NoSentinel != nil {
 		report.Add(queue.Finding{
-			Code: diag.FindingNoSentinel, Severity: queue.Warning,
+			Code: queue.FindingNoSentinel, Severity: queue.Warning,
 			Detail: fmt.Sprintf("%s stays in use because all its replicas confirm each change, but %v", server.Addr, server.NoSentinel),
 			Remedy: "restart or reconnect the Sentinels; until then new clients cannot open the store, and this one cannot follow a failover",
 		})

@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
 )
@@ -164,7 +163,7 @@ func TestHealthOfUnusableServer(t *testing.T) {
 			defer cancel()
 			h, err := f.Health(ctx, queue.HealthOptions{})
 			f.is(err, nil)
-			if len(h.Findings) != 1 || h.Findings[0].Code != diag.FindingUnavailable || !strings.Contains(h.Findings[0].Detail, c.mention) {
+			if len(h.Findings) != 1 || h.Findings[0].Code != queue.FindingUnavailable || !strings.Contains(h.Findings[0].Detail, c.mention) {
 				t.Errorf("got %+v", h)
 			}
 			f.Close()

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"example.com/holdfast/engine/redis/internal/conn"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/groupcommit"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
 )
 
@@ -101,7 +101,7 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 	if err != nil {
 		return nil, err
 	}
-	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: testhook.Clock(ctx)}
+	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: clock.WallFrom(ctx)}
 	r.batcher = groupcommit.New(r, 0)
 	maxBytes := cmp.Or(o.MaxPayloadBytes, rules.DefaultMaxPayloadBytes)
 	probe := &runner{conn: c.NewProbe(), keys: r.keys, clock: r.clock}

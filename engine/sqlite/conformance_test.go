@@ -8,7 +8,6 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
-	"example.com/holdfast/internal/enginetest/workertest"
 )
 
 // The race detector slows the driver, which is translated C, about eight times.
@@ -22,7 +21,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-func TestWorker(t *testing.T) { workertest.Run(t, openEngine) }
+func TestWorker(t *testing.T) { conformance.RunWorker(t, openEngine) }
 
 func openEngine(t *testing.T) conformance.Engine {
 	clock := history.NewClock()

@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/engine/sqlite/internal/tables"
-	"example.com/holdfast/internal/bootclock"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
@@ -22,7 +22,7 @@ type database struct {
 	pool     *sql.DB
 	options  Options
 	schema   tables.Schema
-	clock    func() bootclock.Reading
+	clock    func() clock.Reading
 	path, id string
 	file     fs.FileInfo
 	log      writeAheadLog

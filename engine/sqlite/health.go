@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -92,7 +91,7 @@ func (db *database) addStuckLock(ctx context.Context, report *core.Report) error
 		severity = queue.Warning
 	}
 	report.Add(queue.Finding{
-		Code: diag.FindingStuckLock, Severity: severity,
+		Code: queue.FindingStuckLock, Severity: severity,
 		Detail: "a connection holds the database's write lock and commits nothing",
 		Remedy: fmt.Sprintf("end the open transaction, or continue or kill its process (fuser or lsof lists those that have %s open)", db.path),
 	})

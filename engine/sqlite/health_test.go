@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -25,7 +24,7 @@ func wantHealth(t *testing.T, s *Store, want ...string) (text string) {
 	must(t, err)
 	var got []string
 	for _, f := range h.Findings {
-		if f.Code != diag.FindingClock { // the tests move the clock to the files' times
+		if f.Code != queue.FindingClock { // the tests move the clock to the files' times
 			got = append(got, fmt.Sprint(f.Severity, " ", f.Code))
 			text += f.Detail + "\n"
 		}

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 
 	"example.com/holdfast/engine/sqlite/internal/tables"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
 )
 
@@ -71,7 +71,7 @@ func openSchema(ctx context.Context, pool *sql.DB, o *Options, mode openMode, sc
 		return nil, err
 	}
 	db := newDatabase(pool, options, schema)
-	db.clock = testhook.BootClock(ctx)
+	db.clock = clock.ReaderFrom(ctx)
 	ctx, cancel := db.limitWait(ctx)
 	defer cancel()
 	if err := db.whileBusy(ctx, func() error { return db.start(ctx, mode) }); err != nil {

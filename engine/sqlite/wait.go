@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/holdfast/internal/bootclock"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
@@ -83,17 +83,17 @@ func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64
 	for {
 		var done bool
 		var next int64
-		var clock bootclock.Mark
+		var mark clock.Mark
 		changed := db.watcher.next() // before the read, so that no commit is missed
 		err := db.read(ctx, func(_ *conn, tx *core.Tx) error {
-			clock = bootclock.NewMark(tx.Now.Wall)
+			mark = clock.NewMark(tx.Now.Wall)
 			done, next = check(tx)
 			return nil
 		})
 		if err != nil || done {
 			return err
 		}
-		if err := db.sleep(ctx, changed, next, clock); err != nil {
+		if err := db.sleep(ctx, changed, next, mark); err != nil {
 			return err
 		}
 	}
@@ -101,7 +101,7 @@ func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64
 
 // sleep blocks until changed is closed, until the clock is set, or until the time
 // next unless that is 0.
-func (db *database) sleep(ctx context.Context, changed <-chan struct{}, next int64, clock bootclock.Mark) error {
+func (db *database) sleep(ctx context.Context, changed <-chan struct{}, next int64, mark clock.Mark) error {
 	w := &db.watcher
 	w.parked.Add(1)
 	defer w.parked.Add(-1)
@@ -112,7 +112,7 @@ func (db *database) sleep(ctx context.Context, changed <-chan struct{}, next int
 	}
 	for {
 		now := db.now().Wall
-		if clock.Stepped(now) {
+		if mark.Stepped(now) {
 			return nil
 		}
 		pause := cmp.Or(db.options.PollInterval, pollWithEvents)

@@ -19,13 +19,13 @@ import (
 
 	"example.com/holdfast/examples/chatbot/chatapi"
 	"example.com/holdfast/examples/internal/exampletest"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
 
 func TestMain(m *testing.M) {
-	reexec.Main(m, map[string]func([]string) error{
+	testrun.Main(m, map[string]func([]string) error{
 		"bot": func([]string) error { main(); return nil },
 		"five an hour": func(args []string) error {
 			return run(context.Background(), args[0], args[1], queue.Settings{Rate: 5, Per: time.Hour})
@@ -64,11 +64,11 @@ func TestRepliesOnceAndInOrderAcrossAKill(t *testing.T) {
 		case <-t.Context().Done():
 		}
 	})
-	first := reexec.Start(t, "bot", "-store", dir, "-api", hanging)
+	first := testrun.StartRole(t, "bot", "-store", dir, "-api", hanging)
 	exampletest.Await(t, store, "inbox", func(queue.QueueStatus) bool { return delivered.Load() })
 	first.Kill(t)
 
-	reexec.Start(t, "bot", "-store", dir, "-api", serve(t, func(w http.ResponseWriter, r *http.Request) {
+	testrun.StartRole(t, "bot", "-store", dir, "-api", serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/updates" && r.FormValue("after") == "" {
 			t.Error("the bot lost its cursor")
 		}
@@ -100,7 +100,7 @@ func TestBotsShareTheRateLimit(t *testing.T) {
 	api := chatapi.New(chatapi.Options{Messages: 20, Chats: 20}, io.Discard)
 	for range 2 {
 		var polled atomic.Bool
-		reexec.Start(t, "five an hour", dir, serve(t, func(w http.ResponseWriter, r *http.Request) {
+		testrun.StartRole(t, "five an hour", dir, serve(t, func(w http.ResponseWriter, r *http.Request) {
 			polled.Store(true)
 			api.ServeHTTP(w, r)
 		}))

@@ -8,12 +8,12 @@ import (
 
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/examples/internal/exampletest"
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 func TestFile(t *testing.T)   { testFlow(t, t.TempDir()+"/store") }
 func TestSQLite(t *testing.T) { testFlow(t, "sqlite:"+t.TempDir()+"/store.db") }

@@ -18,11 +18,11 @@ import (
 	"time"
 
 	"example.com/holdfast/examples/internal/exampletest"
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 const bigSquare = `"81129638414606699710187514626049"` // of 2^53 + 1
 

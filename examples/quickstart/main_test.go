@@ -10,13 +10,13 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
 func TestMain(m *testing.M) {
-	reexec.Main(m, map[string]func([]string) error{"main": func([]string) error {
+	testrun.Main(m, map[string]func([]string) error{"main": func([]string) error {
 		log.SetOutput(os.Stdout)
 		main()
 		return nil
@@ -46,19 +46,19 @@ func TestRestartSendsRemainingMail(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "store")
 	t.Setenv("HOLDFAST_DIR", dir)
 	var output string
-	readUntilSent := func(p *reexec.Process, to string) {
+	readUntilSent := func(p *testrun.Process, to string) {
 		for !strings.Contains(output, "sent mail to "+to) {
 			output += p.Line(t) + "\n"
 		}
 	}
 
-	first := reexec.Start(t, "main", "ann", "bob")
+	first := testrun.StartRole(t, "main", "ann", "bob")
 	readUntilSent(first, "ann")
 	check(t, first.Cmd.Process.Kill())
 	rest, _ := first.Rest() // the error reports the kill
 	output += strings.Join(rest, "\n")
 
-	second := reexec.Start(t, "main", "eve")
+	second := testrun.StartRole(t, "main", "eve")
 	readUntilSent(second, "eve")
 	store, err := holdfast.Open(t.Context(), dir, nil)
 	check(t, err)

@@ -18,12 +18,12 @@ import (
 	"testing"
 
 	"example.com/holdfast/examples/internal/exampletest"
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 // setUp queues files that contain their own names, for upload to h. It puts the
 // script on the PATH and changes to the files' directory.

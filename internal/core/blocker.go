@@ -3,7 +3,6 @@ package core
 import (
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -13,16 +12,16 @@ func (q *queueTx) blocker(id string, s Slot, m *Message) queue.Blocker {
 	case m.leased():
 		return queue.Blocker{}
 	case q.tx.late(m):
-		return queue.Blocker{Reason: diag.BlockedByExpiry}
+		return queue.Blocker{Reason: queue.BlockedByExpiry}
 	case m != s.front():
-		return queue.Blocker{Reason: diag.BlockedByGeneration, Message: queue.Ref{Queue: q.name, ID: id, Generation: s.front().Generation}}
+		return queue.Blocker{Reason: queue.BlockedByGeneration, Message: queue.Ref{Queue: q.name, ID: id, Generation: s.front().Generation}}
 	case m.waiting():
-		return queue.Blocker{Reason: diag.BlockedByChildren, Message: q.firstLiveChild(m)}
+		return queue.Blocker{Reason: queue.BlockedByChildren, Message: q.firstLiveChild(m)}
 	case q.tx.stateOf(m) == queue.Scheduled:
 		return queue.Blocker{Reason: m.delayReason(), Until: time.UnixMilli(m.NotBefore)}
 	case m.State == queue.Blocked:
 		p := keyPrefix(q.name, m.Key)
-		return q.blockedBy(diag.BlockedByKey, q.tx.entries(p, p+rankAbsent, 1))
+		return q.blockedBy(queue.BlockedByKey, q.tx.entries(p, p+rankAbsent, 1))
 	}
 	return q.claimBlocker(m)
 }
@@ -32,33 +31,33 @@ func (q *queueTx) claimBlocker(m *Message) queue.Blocker {
 	allowed, refill := q.allowance()
 	switch {
 	case q.importing():
-		return queue.Blocker{Reason: diag.BlockedByImport}
+		return queue.Blocker{Reason: queue.BlockedByImport}
 	case q.paused():
-		return queue.Blocker{Reason: diag.BlockedByPause, Until: optionalTime(q.pausedUntil())}
+		return queue.Blocker{Reason: queue.BlockedByPause, Until: optionalTime(q.pausedUntil())}
 	case refill != 0:
-		return queue.Blocker{Reason: diag.BlockedByRate, Until: time.UnixMilli(refill)}
+		return queue.Blocker{Reason: queue.BlockedByRate, Until: time.UnixMilli(refill)}
 	case allowed == 0:
-		return q.blockedBy(diag.BlockedByConcurrency, q.tx.oldest(q.inStates(queue.Processing), 0, 1))
+		return q.blockedBy(queue.BlockedByConcurrency, q.tx.oldest(q.inStates(queue.Processing), 0, 1))
 	}
 	g := q.group(m.meta().Group)
 	switch status := q.groupStatus(m.meta().Group, g); {
 	case status.Paused:
-		return queue.Blocker{Reason: diag.BlockedByGroupPause, Until: status.PausedUntil}
+		return queue.Blocker{Reason: queue.BlockedByGroupPause, Until: status.PausedUntil}
 	case !status.LimitedUntil.IsZero():
-		return queue.Blocker{Reason: diag.BlockedByGroupRate, Until: status.LimitedUntil}
+		return queue.Blocker{Reason: queue.BlockedByGroupRate, Until: status.LimitedUntil}
 	case status.Limited:
-		return queue.Blocker{Reason: diag.BlockedByGroupConcurrency}
+		return queue.Blocker{Reason: queue.BlockedByGroupConcurrency}
 	}
 	if first := q.candidates(1); first != nil {
 		if _, other := q.resolve(first[0]); other.meta().Priority > m.meta().Priority {
-			return q.blockedBy(diag.BlockedByPriority, first)
+			return q.blockedBy(queue.BlockedByPriority, first)
 		}
 	}
-	return queue.Blocker{Reason: diag.BlockedByWorkers}
+	return queue.Blocker{Reason: queue.BlockedByWorkers}
 }
 
 // blockedBy returns a blocker that names the message of the first entry.
-func (q *queueTx) blockedBy(reason string, entries []indexEntry) queue.Blocker {
+func (q *queueTx) blockedBy(reason queue.BlockerReason, entries []indexEntry) queue.Blocker {
 	if entries == nil {
 		abortIf(inconsistent("a message in queue %s waits for another that is not indexed (%s)", q.name, reason))
 	}
@@ -66,14 +65,14 @@ func (q *queueTx) blockedBy(reason string, entries []indexEntry) queue.Blocker {
 	return queue.Blocker{Reason: reason, Message: queue.Ref{Queue: q.name, ID: entries[0].id, Generation: m.Generation}}
 }
 
-func (m *Message) delayReason() string {
+func (m *Message) delayReason() queue.BlockerReason {
 	switch m.Returned {
 	case "":
-		return diag.BlockedBySchedule
+		return queue.BlockedBySchedule
 	case unhandled:
-		return diag.BlockedByKind
+		return queue.BlockedByKind
 	}
-	return diag.BlockedByBackoff
+	return queue.BlockedByBackoff
 }
 
 func (q *queueTx) firstLiveChild(parent *Message) queue.Ref {

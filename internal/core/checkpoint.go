@@ -3,7 +3,7 @@ package core
 import (
 	"bytes"
 
-	"example.com/holdfast/internal/steplog"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -20,7 +20,7 @@ func (tx *Tx) saveCheckpoint(r queue.Receipt, checkpoint []byte) error {
 		case damage != "": // anything may replace it
 		case bytes.Equal(old, checkpoint):
 			return nil
-		case steplog.Is(old) != steplog.Is(checkpoint):
+		case rules.IsSteps(old) != rules.IsSteps(checkpoint):
 			return mixedCheckpoint()
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -123,7 +122,7 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 		if tx.late(m) {
 			return out, tooLate(name, id, m.Meta.NotAfter)
 		}
-		q.recordAttempt(id, m, reaped, reapErrors[cmp.Or(cause, diag.ByOperator)])
+		q.recordAttempt(id, m, reaped, reapErrors[cmp.Or(cause, queue.ReapedByOperator)])
 	case q.keyLeased(m.Key):
 		return out, keyBusy(name, id, m.Key)
 	}

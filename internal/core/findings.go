@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -41,7 +40,7 @@ func (j judge) overdue(at int64) queue.Severity {
 }
 
 func (j judge) clock() {
-	f := queue.Finding{Code: diag.FindingClock, Severity: queue.Warning}
+	f := queue.Finding{Code: queue.FindingClock, Severity: queue.Warning}
 	switch {
 	case max(1, j.Now) < j.Created:
 		f.Severity = queue.Problem
@@ -65,7 +64,7 @@ func (j judge) tick(t DueTick) {
 		return
 	}
 	j.Add(queue.Finding{
-		Code: diag.FindingOverdueTicks, Severity: j.overdue(t.Due), Queue: t.Queue, Since: time.UnixMilli(t.Due),
+		Code: queue.FindingOverdueTicks, Severity: j.overdue(t.Due), Queue: t.Queue, Since: time.UnixMilli(t.Due),
 		Detail: fmt.Sprintf("the periodic message %s has been due for %s, and nobody has fired it", t.Name, seconds(j.age(t.Due))),
 		Remedy: "start a worker: holdfast work " + t.Queue + " -- COMMAND",
 	})
@@ -76,7 +75,7 @@ func (j judge) queue(q QueueFacts) {
 	j.leases(q)
 	if limit := q.Status.Settings.MaxPending; limit > 0 && q.Status.Pending >= uint64(limit) {
 		j.Add(queue.Finding{
-			Code: diag.FindingQueueFull, Severity: queue.Warning, Queue: q.Name,
+			Code: queue.FindingQueueFull, Severity: queue.Warning, Queue: q.Name,
 			Detail: fmt.Sprintf("enqueues are refused because the queue has %s and allows %d", counted(q.Status.Pending, "pending message"), limit),
 			Remedy: "add workers, or raise the limit: holdfast set --queue " + q.Name + " max_pending=N",
 		})
@@ -87,7 +86,7 @@ func (j judge) queue(q QueueFacts) {
 			kinds[i] = strconv.Quote(q.Kinds[i])
 		}
 		j.Add(queue.Finding{
-			Code: diag.FindingUnhandledKind, Severity: j.overdue(q.UnhandledSince), Queue: q.Name, Since: optionalTime(q.UnhandledSince),
+			Code: queue.FindingUnhandledKind, Severity: j.overdue(q.UnhandledSince), Queue: q.Name, Since: optionalTime(q.UnhandledSince),
 			Detail: fmt.Sprintf("workers had no handler for %s; kinds include %s", counted(q.Unhandled, "message"), strings.Join(kinds, ", ")),
 			Remedy: "start a worker that handles these kinds, or cancel the messages; this lists the queue: holdfast ls " + q.Name,
 		})
@@ -102,7 +101,7 @@ func (j judge) waiting(q QueueFacts) {
 	s := q.Status
 	f := queue.Finding{Severity: queue.Warning, Queue: q.Name}
 	if s.Importing {
-		f.Code = diag.FindingImporting
+		f.Code = queue.FindingImporting
 		f.Detail = "an import is open, so the queue refuses all other changes"
 		f.Remedy = "wait for holdfast import-v1; if it was interrupted, run it again"
 		j.Add(f)
@@ -120,7 +119,7 @@ func (j judge) waiting(q QueueFacts) {
 	}
 	switch limit := uint64(s.Settings.Concurrency); {
 	case s.Paused:
-		f.Code = diag.FindingPaused
+		f.Code = queue.FindingPaused
 		f.Detail = waited + "; the queue is paused"
 		if !s.PausedUntil.IsZero() {
 			f.Detail += " until " + timeText(s.PausedUntil.UnixMilli())
@@ -129,25 +128,25 @@ func (j judge) waiting(q QueueFacts) {
 	case q.GroupsHeld && q.HoldEnds:
 		return // a pause or a rate limit is working, and has a known end
 	case q.GroupsHeld && s.Processing == 0:
-		f.Code = diag.FindingPaused
+		f.Code = queue.FindingPaused
 		f.Detail = waited + "; their groups are paused"
 		f.Remedy = "resume the groups that this lists as paused: holdfast groups " + q.Name
 	case q.GroupsHeld:
-		f.Code = diag.FindingLimited
+		f.Code = queue.FindingLimited
 		f.Detail = waited + "; their groups are paused or at their concurrency limit"
 		f.Remedy = "resume them, or check what is taking so long: holdfast groups " + q.Name
 	case limit > 0 && s.Processing >= limit:
-		f.Code = diag.FindingLimited
+		f.Code = queue.FindingLimited
 		f.Detail = fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)
 		f.Remedy = "raise the limit, or check what is taking so long: holdfast ls " + q.Name + " --state processing"
 	case q.RateLimited:
 		return // the limit is working, and the wait has a known end
 	case s.Processing > s.Overdue:
-		f.Code = diag.FindingUnclaimed
+		f.Code = queue.FindingUnclaimed
 		f.Detail = waited + "; the workers are busy or stuck"
 		f.Remedy = "add workers, or check what is taking so long: holdfast ls " + q.Name + " --state processing"
 	default:
-		f.Code = diag.FindingUnclaimed
+		f.Code = queue.FindingUnclaimed
 		f.Detail = waited
 		f.Remedy = "start a worker: holdfast work " + q.Name + " -- COMMAND"
 	}
@@ -157,7 +156,7 @@ func (j judge) waiting(q QueueFacts) {
 func (j judge) leases(q QueueFacts) {
 	if n := q.Status.Overdue; n > 0 {
 		j.Add(queue.Finding{
-			Code: diag.FindingOverdueLeases, Severity: j.overdue(q.OverdueSince), Queue: q.Name, Since: time.UnixMilli(q.OverdueSince),
+			Code: queue.FindingOverdueLeases, Severity: j.overdue(q.OverdueSince), Queue: q.Name, Since: time.UnixMilli(q.OverdueSince),
 			Detail: fmt.Sprintf("nobody has reaped %s; the first ended %s ago", counted(n, "expired lease"), seconds(max(0, j.age(q.OverdueSince)))),
 			Remedy: "start a worker, which reaps them, or run: holdfast reap " + q.Name,
 		})
@@ -168,7 +167,7 @@ func (j judge) leases(q QueueFacts) {
 			severity = queue.Problem
 		}
 		j.Add(queue.Finding{
-			Code: diag.FindingClock, Severity: severity, Queue: q.Name,
+			Code: queue.FindingClock, Severity: severity, Queue: q.Name,
 			Detail: fmt.Sprintf("%s was leased while the clock was ahead, so its lease ends at least %s too late", q.LeaseAhead, seconds(-j.age(q.LeasedAt))),
 			Remedy: "if its worker is gone, reap it by its receipt, which this prints: holdfast show " + q.Name + " " + q.LeaseAhead,
 		})

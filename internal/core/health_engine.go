@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -109,7 +108,7 @@ func LowSpace(severity queue.Severity, detail string, shares []Share, last strin
 		detail += "; in use: " + strings.Join(uses, ", ")
 	}
 	remedy := strings.Join(append(remedies, last), "; or ")
-	return queue.Finding{Code: diag.FindingLowSpace, Severity: severity, Detail: detail, Remedy: remedy}
+	return queue.Finding{Code: queue.FindingLowSpace, Severity: severity, Detail: detail, Remedy: remedy}
 }
 
 // FormatBytes formats a size for a finding.
@@ -141,5 +140,5 @@ func StoreUsage(ctx context.Context, report *Report, o queue.HealthOptions, exam
 // Unreadable reports whether the store could not be read, so that an engine need
 // not look further.
 func (r *Report) Unreadable() bool {
-	return slices.ContainsFunc(r.Findings, func(f queue.Finding) bool { return f.Code == diag.FindingUnavailable })
+	return slices.ContainsFunc(r.Findings, func(f queue.Finding) bool { return f.Code == queue.FindingUnavailable })
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -32,10 +31,10 @@ type Attempt struct {
 const snoozed = "snoozed"
 
 // reapErrors holds the Attempt.Error for each cause of a reap.
-var reapErrors = map[string]string{
-	diag.ByDeadline:    "the lease expired",
-	diag.ByWorkerDeath: "the worker died",
-	diag.ByOperator:    "an operator ended the lease",
+var reapErrors = map[queue.ReapCause]string{
+	queue.ReapedByDeadline:    "the lease expired",
+	queue.ReapedByWorkerDeath: "the worker died",
+	queue.ReapedByOperator:    "an operator ended the lease",
 }
 
 func (n HistoryNote) expiry() int64 { return 0 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -81,18 +80,18 @@ func (l *Lease) endedAt(now Instant) int64 {
 }
 
 // leaseEnded returns why a lease may be reaped, or "" if it may not.
-func (tx *Tx) leaseEnded(l *Lease) (string, error) {
+func (tx *Tx) leaseEnded(l *Lease) (queue.ReapCause, error) {
 	expired := l.Expired(tx.Now)
 	switch {
 	case expired && l.Deadline != 0:
-		return diag.ByDeadline, nil
+		return queue.ReapedByDeadline, nil
 	case expired: // the holder ran before a reboot
-		return diag.ByWorkerDeath, nil
+		return queue.ReapedByWorkerDeath, nil
 	}
 	if dead, err := tx.holderDead(l.Holder); !dead || err != nil {
 		return "", err
 	}
-	return diag.ByWorkerDeath, nil
+	return queue.ReapedByWorkerDeath, nil
 }
 
 func (tx *Tx) holderDead(holder string) (bool, error) {

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -14,20 +13,20 @@ func TestLeaseEnd(t *testing.T) {
 	for name, c := range map[string]struct {
 		lease, wall, boot time.Duration // the lease, and how far each clock moves
 		from, to, holder  string        // boot IDs at the claim and afterwards
-		want              string
+		want              queue.ReapCause
 	}{
 		"just before the deadline":   {minute, 0, minute - 1, "a", "a", "live", ""},
 		"wall clock set forward":     {minute, time.Hour, 0, "a", "a", "live", ""},
-		"wall clock set back":        {minute, -time.Hour, minute, "a", "a", "live", diag.ByDeadline},
-		"reboot":                     {minute, 0, 0, "a", "b", "", diag.ByDeadline},
-		"reboot, only a holder":      {forever, 0, 0, "a", "b", "live", diag.ByWorkerDeath},
+		"wall clock set back":        {minute, -time.Hour, minute, "a", "a", "live", queue.ReapedByDeadline},
+		"reboot":                     {minute, 0, 0, "a", "b", "", queue.ReapedByDeadline},
+		"reboot, only a holder":      {forever, 0, 0, "a", "b", "live", queue.ReapedByWorkerDeath},
 		"reboot, unlimited lease":    {forever, 0, 0, "a", "b", "", ""},
 		"boot clock lost":            {minute, minute - 1, time.Hour, "a", "", "live", ""},
-		"boot clock lost, expired":   {minute, minute, 0, "a", "", "live", diag.ByDeadline},
+		"boot clock lost, expired":   {minute, minute, 0, "a", "", "live", queue.ReapedByDeadline},
 		"boot clock gained":          {minute, minute - 1, time.Hour, "", "a", "live", ""},
-		"boot clock gained, expired": {minute, minute, 0, "", "a", "live", diag.ByDeadline},
-		"dead holder":                {minute, 0, 0, "a", "a", "dead", diag.ByWorkerDeath},
-		"dead holder, no deadline":   {forever, 0, 0, "a", "a", "dead", diag.ByWorkerDeath},
+		"boot clock gained, expired": {minute, minute, 0, "", "a", "live", queue.ReapedByDeadline},
+		"dead holder":                {minute, 0, 0, "a", "a", "dead", queue.ReapedByWorkerDeath},
+		"dead holder, no deadline":   {forever, 0, 0, "a", "a", "dead", queue.ReapedByWorkerDeath},
 		"live holder, no deadline":   {forever, time.Hour, time.Hour, "a", "a", "live", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -42,7 +41,7 @@ func TestLeaseEnd(t *testing.T) {
 			f.equal(f.status().Overdue == 2, c.want != "" && c.holder != "dead")
 			_, err := f.Load(ctx, "q", "b", queue.LoadOptions{})
 			f.equal(err == nil, c.want != "" || c.holder == "")
-			var got string
+			var got queue.ReapCause
 			for _, r := range must(f.Reap(ctx, queue.ReapOptions{})) {
 				got += r.Cause
 			}

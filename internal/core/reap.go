@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -79,15 +78,15 @@ func (tx *Tx) reapOne(r queue.Receipt, maxExpiries uint64) (queue.Returned, erro
 	if !s.Claimed.leased() {
 		return queue.Returned{}, stale(r, r.Attempt, reaped)
 	}
-	return q.expire(r.ID, s, diag.ByOperator, maxExpiries), nil
+	return q.expire(r.ID, s, queue.ReapedByOperator, maxExpiries), nil
 }
 
 // expire returns a leased message to the queue, or fails it after maxExpiries,
 // so that a message that kills its workers does not circulate forever.
-func (q *queueTx) expire(id string, s Slot, cause string, maxExpiries uint64) queue.Returned {
+func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries uint64) queue.Returned {
 	m := *s.Claimed
 	lease := *s.Claimed.Lease
-	if cause == diag.ByWorkerDeath {
+	if cause == queue.ReapedByWorkerDeath {
 		lease.Holder = "" // only another process can extend it now
 	}
 	m.Returned = reaped

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -94,7 +93,7 @@ const maxExplained = 10
 func (r *Report) explainUnclaimed(ctx context.Context, s *Client) error {
 	explained := 0
 	for i, f := range r.Findings {
-		if f.Code != diag.FindingUnclaimed || explained == maxExplained {
+		if f.Code != queue.FindingUnclaimed || explained == maxExplained {
 			continue
 		}
 		explained++
@@ -103,7 +102,7 @@ func (r *Report) explainUnclaimed(ctx context.Context, s *Client) error {
 			return err
 		}
 		if err != nil {
-			f.Code = diag.FindingUnreadable
+			f.Code = queue.FindingUnreadable
 			f.Severity = queue.Problem
 			f.Detail = "every claim fails: " + err.Error()
 			f.Remedy = "check the disk and the permissions, and run: holdfast verify"
@@ -119,11 +118,11 @@ func (r *Report) AddError(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil || errors.Is(err, queue.ErrInvalid) || errors.Is(err, queue.ErrClosed) {
 		return err
 	}
-	code := diag.FindingUnavailable
+	code := queue.FindingUnavailable
 	remedy := "run holdfast verify and follow its advice"
 	switch {
 	case errors.Is(err, queue.ErrFull):
-		code = diag.FindingLowSpace
+		code = queue.FindingLowSpace
 		remedy = "free some space on the store's disk"
 	case errors.Is(err, queue.ErrUnavailable):
 		remedy = "check that the server is running and can be reached"

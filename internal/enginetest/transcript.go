@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -37,9 +36,9 @@ var sentinels = []error{
 }
 
 // engineFindings lists the findings that do not follow from a store's records.
-var engineFindings = []string{
-	diag.FindingLowSpace, diag.FindingStuckLock, diag.FindingNeedsRecovery, diag.FindingReplicas,
-	diag.FindingAsyncReplicas, diag.FindingNoSentinel,
+var engineFindings = []queue.FindingCode{
+	queue.FindingLowSpace, queue.FindingStuckLock, queue.FindingNeedsRecovery, queue.FindingReplicas,
+	queue.FindingAsyncReplicas, queue.FindingNoSentinel,
 }
 
 // generationInName matches the second part of the failed name ID~GENERATION.

@@ -2,8 +2,6 @@ package rules
 
 import (
 	"fmt"
-
-	"example.com/holdfast/internal/jsoncheck"
 )
 
 // CheckPayload returns ErrTooLarge if p is longer than maxBytes. It returns
@@ -18,7 +16,7 @@ func CheckPayload(p []byte, maxBytes, maxDepth int) error {
 	if len(p) > maxBytes {
 		return fmt.Errorf("payload has %d bytes, the limit is %d: %w", len(p), maxBytes, ErrTooLarge)
 	}
-	if err := jsoncheck.Check(p, maxDepth); err != nil {
+	if err := CheckJSON(p, maxDepth); err != nil {
 		return fmt.Errorf("%v: %w", err, ErrInvalidPayload)
 	}
 	return nil
@@ -33,7 +31,7 @@ func CheckValue(value []byte, maxBytes int) (reason string, err error) {
 	if len(value) == 0 {
 		return "", nil
 	}
-	if err := jsoncheck.Check(value, DefaultMaxPayloadDepth); err != nil {
+	if err := CheckJSON(value, DefaultMaxPayloadDepth); err != nil {
 		return "must be valid JSON: " + err.Error(), ErrInvalidPayload
 	}
 	return "", nil

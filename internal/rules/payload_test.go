@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
-
-	"example.com/holdfast/internal/jsoncheck"
 )
 
 func TestCheckPayloadAccepts(t *testing.T) {
@@ -79,7 +77,7 @@ func TestCheckPayloadBounds(t *testing.T) {
 	})
 
 	t.Run("depth", func(t *testing.T) {
-		for _, depth := range []int{1, 2, 512, jsoncheck.MaxDepth} {
+		for _, depth := range []int{1, 2, 512, MaxJSONDepth} {
 			var p, end []byte
 			for i := range depth {
 				if i%2 == 0 {

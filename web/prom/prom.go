@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"example.com/holdfast/internal/monitor"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/web/internal/monitor"
 	"example.com/holdfast/worker"
 )
 

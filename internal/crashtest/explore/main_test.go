@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/internal/fscheck"
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 func must[T any](v T, err error) func(*testing.T) T { return fscheck.Must(v, err) }

@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/internal/fscheck"
-	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 // store creates a disk and opens /store in a new process.
 func store(t *testing.T) (*simfs.Disk, *simfs.Process, fsguard.Dir) {

@@ -18,7 +18,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"example.com/holdfast/internal/crashtest/mount"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // The log file is a sequence of fixed-size entries, so its size gives the
@@ -57,7 +57,7 @@ func record(t *testing.T, base *mount.Device, work func(dir string, position fun
 
 	// The server is a separate process: a process that is killed while waiting
 	// for its own FUSE server can never exit.
-	server := reexec.Start(t, "device", scratch.Image(), logPath, point)
+	server := testrun.StartRole(t, "device", scratch.Image(), logPath, point)
 	server.Line(t)
 	defer func() {
 		must(t, syscall.Unmount(point, syscall.MNT_DETACH))

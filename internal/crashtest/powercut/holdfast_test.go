@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -66,7 +66,7 @@ func (e *holdfastEngine) collect() error {
 
 // crash leaves a commit that is visible but not durable, and recovers it.
 func (e *holdfastEngine) crash(id string) error {
-	if err := reexec.Command(e.t, "crash", e.dir, id).Run(); reexec.KilledBy(err) != syscall.SIGKILL {
+	if err := testrun.RoleCommand(e.t, "crash", e.dir, id).Run(); testrun.KilledBy(err) != syscall.SIGKILL {
 		return fmt.Errorf("the child was not killed in its commit: %v", err)
 	}
 	r, err := e.store.Recover(e.t.Context())

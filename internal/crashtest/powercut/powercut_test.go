@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/mount"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
@@ -22,7 +21,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	reexec.Main(m, map[string]func([]string) error{"device": serveDevice, "crash": enqueueAndDie, "crash-sqlite": commitAndDie})
+	testrun.Main(m, map[string]func([]string) error{"device": serveDevice, "crash": enqueueAndDie, "crash-sqlite": commitAndDie})
 }
 
 func TestHoldfast(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 
 	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/internal/crashtest/mount"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -116,7 +116,7 @@ func (e *sqliteStore) apply(o op) error {
 		e.close() // checkpoints and deletes the log
 	case "crash":
 		e.close()
-		if err := reexec.Command(e.t, "crash-sqlite", e.path, o.ids[0]).Run(); reexec.KilledBy(err) != syscall.SIGKILL {
+		if err := testrun.RoleCommand(e.t, "crash-sqlite", e.path, o.ids[0]).Run(); testrun.KilledBy(err) != syscall.SIGKILL {
 			return fmt.Errorf("the child was not killed in its commit: %v", err)
 		}
 	default:

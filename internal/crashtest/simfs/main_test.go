@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }

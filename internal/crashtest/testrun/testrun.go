@@ -1,5 +1,3 @@
-// Package testrun reports the settings of the current test run. Only tests
-// import it.
 package testrun
 
 import (

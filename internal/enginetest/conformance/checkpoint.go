@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/steplog"
 	"example.com/holdfast/queue"
 )
 
@@ -92,7 +91,7 @@ func checkpointInvalid(s *fixture) {
 }
 
 func checkpointMixed(s *fixture) {
-	steps, err := steplog.Encode([]steplog.Step{{Name: "a"}})
+	steps, err := rules.EncodeSteps([]rules.Step{{Name: "a"}})
 	s.must(err)
 	const own = `{"steps":[{"name":"a"}]}`
 	for id, c := range map[string]struct{ first, second string }{"a": {string(steps), own}, "b": {own, string(steps)}} {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -146,8 +145,8 @@ func combinedOutcomes(s *fixture) {
 	equal(s, "label", e.Label, "w")
 	equal(s, "key, payload", ds[0].Key+string(ds[0].Payload), "k1")
 	s.sameTime("deadline", ds[0].Deadline, s.Now().Add(minute))
-	equal(s, "reaped", out[1].Returned, queue.Returned{Queue: mail, ID: "named", Attempt: 1, Cause: diag.ByOperator, Expiries: 1})
-	equal(s, "reaped", out[2].Returned, queue.Returned{Queue: mail, ID: "capped", Attempt: 1, Cause: diag.ByOperator, Expiries: 1, FailedName: "capped"})
+	equal(s, "reaped", out[1].Returned, queue.Returned{Queue: mail, ID: "named", Attempt: 1, Cause: queue.ReapedByOperator, Expiries: 1})
+	equal(s, "reaped", out[2].Returned, queue.Returned{Queue: mail, ID: "capped", Attempt: 1, Cause: queue.ReapedByOperator, Expiries: 1, FailedName: "capped"})
 	s.wantGauges(mail, gauges{ready: 2, processing: 1, failed: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 5, Claimed: 5, Reaped: 2, Failed: 3, Reprocessed: 1, Purged: 1})
 	s.ack(ds[0].Receipt)

@@ -13,4 +13,7 @@
 //
 // The suite cannot cause crashes, damaged payloads, a full disk or dead
 // holders. Each engine must test those itself.
+//
+// [RunWorker] runs package worker on an engine, and checks that one bad message
+// hurts only itself. Only tests import this package, and it imports no engine.
 package conformance

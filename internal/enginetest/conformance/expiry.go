@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -41,7 +40,7 @@ func expiryClaim(s *fixture) {
 	a := s.put(mail, "a", ttl(minute))
 	s.put(mail, "b", notAfter(s.Now().Add(minute+time.Millisecond)))
 	s.Advance(minute)
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByExpiry})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByExpiry})
 	s.cannotLoad(mail, "a", queue.ErrNotFound)
 	s.takes(mail, 2, "b")
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1, Expired: 1})

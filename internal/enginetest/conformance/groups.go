@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -138,7 +137,7 @@ func groupDecisions(s *fixture) {
 	s.putGrouped("a2 b1 x1 b2")
 	s.putGrouped("b3 b4 x2", priority(1))
 	s.pauseGroup("p", 0)
-	s.wantBlocker(mail, "a2", queue.Blocker{Reason: diag.BlockedByPriority, Message: s.entry(mail, "b3").Ref()})
+	s.wantBlocker(mail, "a2", queue.Blocker{Reason: queue.BlockedByPriority, Message: s.entry(mail, "b3").Ref()})
 	s.takesInTurn(9, "b3 x2 b4 a2 x1 b1 b2")
 	s.resumeGroup("p")
 	s.ack(s.takesInTurn(9, "p2 p1")[1].Receipt)
@@ -167,7 +166,7 @@ func groupConcurrency(s *fixture) {
 	s.putGrouped("a1 a2 a3 a4 a5 x1 x2 x3")
 	ds := s.takesInTurn(9, "a1 x1 a2 x2 x3")
 	s.wantGroups(queue.GroupStatus{Name: "a", Pending: 3, Ready: 3, Processing: 2, Limited: true})
-	s.wantBlocker(mail, "a3", queue.Blocker{Reason: diag.BlockedByGroupConcurrency})
+	s.wantBlocker(mail, "a3", queue.Blocker{Reason: queue.BlockedByGroupConcurrency})
 	s.wantNextDue(time.Time{}, false, mail)
 	waiter := s.parkDue(mail)
 	s.ack(ds[1].Receipt)
@@ -200,7 +199,7 @@ func groupRate(s *fixture) {
 	s.Advance(minute / 2)
 	s.putGrouped("b1 x1 x2 x3")
 	s.takesInTurn(9, "a2 b1 x1 x2 x3")
-	s.wantBlocker(mail, "a3", queue.Blocker{Reason: diag.BlockedByGroupRate, Until: refill})
+	s.wantBlocker(mail, "a3", queue.Blocker{Reason: queue.BlockedByGroupRate, Until: refill})
 	s.wantNextDue(refill, false, mail)
 	before := s.snapshot()
 	s.takes(mail, 9, "")
@@ -224,8 +223,8 @@ func groupPause(s *fixture) {
 	s.resume(mail) // only the queue itself
 	s.takesInTurn(9, "c1")
 	equal(s, "the queue is paused", s.status(mail).Paused, false)
-	s.wantBlocker(mail, "a1", queue.Blocker{Reason: diag.BlockedByGroupPause, Until: until})
-	s.wantBlocker(mail, "b1", queue.Blocker{Reason: diag.BlockedByGroupPause})
+	s.wantBlocker(mail, "a1", queue.Blocker{Reason: queue.BlockedByGroupPause, Until: until})
+	s.wantBlocker(mail, "b1", queue.Blocker{Reason: queue.BlockedByGroupPause})
 	s.Advance(time.Second)
 	s.wantNextDue(until, false, mail)
 	s.parkDue(mail).returns(func() { s.Advance(minute - time.Second) })

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -117,7 +116,7 @@ func healthTicks(s *fixture) {
 func healthUnhandled(s *fixture) {
 	s.put(mail, "a", func(m *queue.Message) { m.Kind = "resize" })
 	s.must(s.Store.Release(s.ctx, s.running(), queue.ReleaseOptions{Unhandled: true, Delay: time.Second}))
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByKind, Until: s.Now().Add(time.Second)})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByKind, Until: s.Now().Add(time.Second)})
 	if detail := s.wantFindings("warning unhandled_kind mail").Findings[0].Detail; !strings.Contains(detail, "resize") {
 		s.Fatalf("the detail %q does not name the kind", detail)
 	}
@@ -168,34 +167,34 @@ func (s *fixture) wantBlocker(name, id string, want queue.Blocker) {
 func blockersOfMessage(s *fixture) {
 	a := s.put(mail, "a", key("k"))
 	s.put(mail, "b", key("k"))
-	s.wantBlocker(mail, "b", queue.Blocker{Reason: diag.BlockedByKey, Message: a.Ref()})
+	s.wantBlocker(mail, "b", queue.Blocker{Reason: queue.BlockedByKey, Message: a.Ref()})
 	r := s.running()
 	s.wantBlocker(mail, "a", queue.Blocker{})
-	s.wantBlocker(mail, "b", queue.Blocker{Reason: diag.BlockedByKey, Message: a.Ref()})
+	s.wantBlocker(mail, "b", queue.Blocker{Reason: queue.BlockedByKey, Message: a.Ref()})
 	due := s.retry(r, queue.RetryOptions{Delay: minute}).NotBefore
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByBackoff, Until: due})
-	s.wantBlocker(mail, "b", queue.Blocker{Reason: diag.BlockedByKey, Message: a.Ref()})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByBackoff, Until: due})
+	s.wantBlocker(mail, "b", queue.Blocker{Reason: queue.BlockedByKey, Message: a.Ref()})
 	s.put(mail, "a", ifExists(queue.Replace))
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByGeneration, Message: a.Ref()})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByGeneration, Message: a.Ref()})
 	s.put(mail, "c", at(due))
-	s.wantBlocker(mail, "c", queue.Blocker{Reason: diag.BlockedBySchedule, Until: due})
+	s.wantBlocker(mail, "c", queue.Blocker{Reason: queue.BlockedBySchedule, Until: due})
 
 	es := s.flow(node(desk, "p", node(spool, "x"), node(spool, "y")))
 	s.complete(spool, "x", "")
-	s.wantBlocker(desk, "p", queue.Blocker{Reason: diag.BlockedByChildren, Message: es[2].Ref()})
+	s.wantBlocker(desk, "p", queue.Blocker{Reason: queue.BlockedByChildren, Message: es[2].Ref()})
 }
 
 func blockersOfQueue(s *fixture) {
 	s.put(mail, "a")
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByWorkers})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByWorkers})
 	urgent := s.put(mail, "urgent", priority(1))
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByPriority, Message: urgent.Ref()})
-	s.wantBlocker(mail, "urgent", queue.Blocker{Reason: diag.BlockedByWorkers})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByPriority, Message: urgent.Ref()})
+	s.wantBlocker(mail, "urgent", queue.Blocker{Reason: queue.BlockedByWorkers})
 	s.configure(mail, queue.Settings{Concurrency: 1, Rate: 1, Per: time.Hour})
 	r := s.take(mail, "urgent").Receipt
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByConcurrency, Message: urgent.Ref()})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByConcurrency, Message: urgent.Ref()})
 	s.ack(r)
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByRate, Until: s.Now().Add(time.Hour)})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByRate, Until: s.Now().Add(time.Hour)})
 	s.pause(mail)
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByPause})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByPause})
 }

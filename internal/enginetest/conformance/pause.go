@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -138,7 +137,7 @@ func pauseTimed(s *fixture) {
 	s.takes(mail, 1, "")
 	equal(s, "paused", s.status(mail).Paused, true)
 	s.sameTime("paused until", s.status(mail).PausedUntil, until)
-	s.wantBlocker(mail, "a", queue.Blocker{Reason: diag.BlockedByPause, Until: until})
+	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByPause, Until: until})
 	s.wantFindings("warning paused mail")
 	next, _, err := s.Store.NextDue(s.ctx, mail)
 	s.must(err)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -63,7 +62,7 @@ func reapResult(s *fixture) {
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
 	s.take(mail, "a")
 	s.Advance(minute)
-	if r, want := s.reapOne(), (queue.Returned{Queue: mail, ID: "a", Attempt: 2, Cause: diag.ByDeadline, Expiries: 1}); r != want {
+	if r, want := s.reapOne(), (queue.Returned{Queue: mail, ID: "a", Attempt: 2, Cause: queue.ReapedByDeadline, Expiries: 1}); r != want {
 		s.Fatalf("got %+v, want %+v", r, want)
 	}
 	e := s.entry(mail, "a")
@@ -143,7 +142,7 @@ func reapCap(s *fixture) {
 	d := s.take(mail, "a")
 	s.Advance(minute)
 	rs := s.reap(o)
-	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 4, Cause: diag.ByDeadline, Expiries: 2, FailedName: "a"}); len(rs) != 1 || rs[0] != want {
+	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 4, Cause: queue.ReapedByDeadline, Expiries: 2, FailedName: "a"}); len(rs) != 1 || rs[0] != want {
 		s.Fatalf("got %+v, want %+v", rs, want)
 	}
 	e := s.showFailed("a")
@@ -174,7 +173,7 @@ func reapNamed(s *fixture) {
 	c := s.claim(mail, queue.ClaimOptions{Lease: queue.NoDeadline})[0]
 	for _, r := range []queue.Receipt{d.Receipt, c.Receipt} {
 		rs := s.reap(queue.ReapOptions{Receipt: &r})
-		if want := (queue.Returned{Queue: mail, ID: r.ID, Attempt: 1, Cause: diag.ByOperator, Expiries: 1}); len(rs) != 1 || rs[0] != want {
+		if want := (queue.Returned{Queue: mail, ID: r.ID, Attempt: 1, Cause: queue.ReapedByOperator, Expiries: 1}); len(rs) != 1 || rs[0] != want {
 			s.Fatalf("got %+v, want %+v", rs, want)
 		}
 	}

@@ -10,8 +10,7 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/crashtest/leak"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 )
 
@@ -20,7 +19,7 @@ func TestConformanceDetectsFaults(t *testing.T) {
 		inject.AcceptStaleReceipt, inject.LoseMessage, inject.DeliverTwice, inject.SplitUpdate,
 	} {
 		t.Run(string(fault), func(t *testing.T) {
-			reexec.MustFail(t, "--- FAIL: "+t.Name()+"/.+/", func() {
+			testrun.MustFail(t, "--- FAIL: "+t.Name()+"/.+/", func() {
 				conformance.RunInOrder(t, func(t *testing.T) conformance.Engine {
 					e := memoryEngine(t)
 					e.Store = fault.Wrap(e.Store)
@@ -50,4 +49,4 @@ func memoryEngine(t *testing.T) conformance.Engine {
 	}}
 }
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -133,7 +132,7 @@ func (m *Model) take(x *message, st Step, got Delivered) Delivered {
 	if x.phase == leased { // taken over
 		why, ended := m.leaseEnded(x)
 		if !ended {
-			why = diag.ByOperator
+			why = queue.ReapedByOperator
 		}
 		m.endAttempt(x, "reaped", reapErrors[why])
 		x.expiries++

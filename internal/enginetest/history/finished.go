@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -20,8 +19,8 @@ type Attempt struct {
 	Error     string `json:"error,omitempty"`
 }
 
-var reapErrors = map[string]string{
-	diag.ByDeadline: "the lease expired", diag.ByWorkerDeath: "the worker died", diag.ByOperator: "an operator ended the lease",
+var reapErrors = map[queue.ReapCause]string{
+	queue.ReapedByDeadline: "the lease expired", queue.ReapedByWorkerDeath: "the worker died", queue.ReapedByOperator: "an operator ended the lease",
 }
 
 // attemptsBefore returns the recorded attempts of x with a number below n.

@@ -75,13 +75,13 @@ type Delivered struct {
 
 // A Reaped is a queue.Returned from Reap.
 type Reaped struct {
-	Queue     string `json:"queue"`
-	ID        string `json:"id"`
-	Attempt   uint64 `json:"attempt"`
-	Cause     string `json:"cause"`
-	Expiries  uint64 `json:"expiries"`
-	Failed    string `json:"failed,omitempty"`
-	Cancelled bool   `json:"cancelled,omitempty"`
+	Queue     string          `json:"queue"`
+	ID        string          `json:"id"`
+	Attempt   uint64          `json:"attempt"`
+	Cause     queue.ReapCause `json:"cause"`
+	Expiries  uint64          `json:"expiries"`
+	Failed    string          `json:"failed,omitempty"`
+	Cancelled bool            `json:"cancelled,omitempty"`
 }
 
 // An Entry holds the engine-independent fields of a queue.Entry.

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -128,14 +127,14 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 }
 
 // leaseEnded reports whether a lease has ended, and why.
-func (m *Model) leaseEnded(x *message) (string, bool) {
+func (m *Model) leaseEnded(x *message) (queue.ReapCause, bool) {
 	switch {
 	case x.phase != leased:
 		return "", false
 	case x.deadline != 0 && m.past(x.deadline):
-		return diag.ByDeadline, true
+		return queue.ReapedByDeadline, true
 	}
-	return diag.ByWorkerDeath, x.holder != "" && slices.Contains(m.dead, x.holder)
+	return queue.ReapedByWorkerDeath, x.holder != "" && slices.Contains(m.dead, x.holder)
 }
 
 // reap applies the first commit of a Reap.
@@ -148,7 +147,7 @@ func (m *Model) reap(st Step, got *Result) (want Result) {
 		case x.phase == reaped:
 			return stale(x)
 		}
-		return Result{Reaped: []Reaped{m.expire(x, diag.ByOperator, st, nth(got.Reaped, 0))}}
+		return Result{Reaped: []Reaped{m.expire(x, queue.ReapedByOperator, st, nth(got.Reaped, 0))}}
 	}
 	names := st.Queues
 	if len(names) == 0 {
@@ -165,13 +164,13 @@ func (m *Model) reap(st Step, got *Result) (want Result) {
 }
 
 // expire reaps one lease. It learns an unknown generation from got.
-func (m *Model) expire(x *message, why string, st Step, got Reaped) Reaped {
+func (m *Model) expire(x *message, why queue.ReapCause, st Step, got Reaped) Reaped {
 	x.expiries++
 	if !x.cancelling {
 		m.endAttempt(x, "reaped", reapErrors[why])
 		x.phase = reaped
 	}
-	if why == diag.ByWorkerDeath {
+	if why == queue.ReapedByWorkerDeath {
 		x.holder = ""
 	}
 	m.queue(x.queue).counters.Reaped++

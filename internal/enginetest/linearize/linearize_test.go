@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
@@ -25,7 +24,7 @@ var (
 	unknown       = history.Result{Unknown: true}
 	dieP          = history.Step{Op: history.Die, Holder: "p"}
 	reapAll       = history.Step{Op: history.Reap}
-	byWorkerDeath = history.Result{Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: diag.ByWorkerDeath, Expiries: 1}}}
+	byWorkerDeath = history.Result{Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ReapedByWorkerDeath, Expiries: 1}}}
 	listMail      = history.Step{Op: history.List, Queue: "mail"}
 )
 

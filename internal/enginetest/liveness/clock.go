@@ -13,9 +13,9 @@ import (
 // either side, so that the expected behavior is never in doubt.
 const recomputeBeyond = 3 * time.Hour
 
-// A clock is the wall clock and boot clock of the simulated machine. The
+// A simClock is the wall clock and boot clock of the simulated machine. The
 // monotonic clock is that of synctest.
-type clock struct {
+type simClock struct {
 	began  time.Time // on the monotonic clock
 	bootID string    // empty: leases depend on the wall clock
 
@@ -36,7 +36,7 @@ func (r reading) farAhead() bool { return r.wrong > recomputeBeyond }
 
 var epoch = time.Date(2026, time.January, 24, 23, 40, 0, 0, time.UTC)
 
-func (c *clock) instant() core.Instant {
+func (c *simClock) instant() core.Instant {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := core.Instant{Wall: c.readLocked().wall, BootID: c.bootID}
@@ -46,20 +46,20 @@ func (c *clock) instant() core.Instant {
 	return now
 }
 
-func (c *clock) readLocked() reading {
+func (c *simClock) readLocked() reading {
 	return reading{epoch.Add(time.Since(c.began) + c.asleep + c.wrong), c.wrong}
 }
 
-func (c *clock) read() reading {
+func (c *simClock) read() reading {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.readLocked()
 }
 
-func (c *clock) now() time.Time { return c.read().wall }
+func (c *simClock) now() time.Time { return c.read().wall }
 
 // suspend simulates a sleep of the machine, which the monotonic clock omits.
-func (c *clock) suspend(d time.Duration) {
+func (c *simClock) suspend(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.asleep += d
@@ -67,7 +67,7 @@ func (c *clock) suspend(d time.Duration) {
 }
 
 // setWrong sets the error of the wall clock. Zero corrects it.
-func (c *clock) setWrong(by time.Duration) {
+func (c *simClock) setWrong(by time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.left = append(c.left, c.readLocked())
@@ -76,14 +76,14 @@ func (c *clock) setWrong(by time.Duration) {
 }
 
 // to1970 returns the error of a machine that has just booted without a clock.
-func (c *clock) to1970() time.Duration {
+func (c *simClock) to1970() time.Duration {
 	r := c.read()
 	return r.wrong + time.Unix(30, 0).Sub(r.wall)
 }
 
 // watch returns a function that reports the latest reading since the call. No
 // store call in between can have used a later time.
-func (c *clock) watch() (latest func() reading) {
+func (c *simClock) watch() (latest func() reading) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	from := len(c.left)
@@ -102,7 +102,7 @@ func (c *clock) watch() (latest func() reading) {
 
 // waitsOut returns the latest time that the clock has shown, apart from the
 // times that were far ahead. The store waits for the clock to reach it again.
-func (c *clock) waitsOut() time.Time {
+func (c *simClock) waitsOut() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var last time.Time
@@ -115,7 +115,7 @@ func (c *clock) waitsOut() time.Time {
 }
 
 // wasSet reports whether the clock has ever been set.
-func (c *clock) wasSet() bool {
+func (c *simClock) wasSet() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.left) > 0
@@ -123,7 +123,7 @@ func (c *clock) wasSet() bool {
 
 // repeatedJump returns the time of the last jump if it followed another one within
 // d, and otherwise zero.
-func (c *clock) repeatedJump(d time.Duration) time.Time {
+func (c *simClock) repeatedJump(d time.Duration) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n := len(c.jumps); n >= 2 && c.jumps[n-1].Sub(c.jumps[n-2]) <= d {
@@ -134,7 +134,7 @@ func (c *clock) repeatedJump(d time.Duration) time.Time {
 
 // repeats reports whether the clock is passing times that it showed while it was
 // ahead, or has done so within d. What the store recorded then looks new.
-func (c *clock) repeats(d time.Duration) bool {
+func (c *simClock) repeats(d time.Duration) bool {
 	const longestJump = 15 * time.Minute // including suspends
 	c.mu.Lock()
 	defer c.mu.Unlock()

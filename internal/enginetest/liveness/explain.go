@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -25,15 +24,15 @@ func (s *sim) explain(j *job, e queue.Entry) (wait time.Duration, objection stri
 		return s.explainLease(j, e)
 	}
 	switch b := e.Blocker; b.Reason {
-	case diag.BlockedBySchedule:
+	case queue.BlockedBySchedule:
 		return s.explainDelay(b.Until, j.due)
-	case diag.BlockedByBackoff:
+	case queue.BlockedByBackoff:
 		return s.explainDelay(b.Until, s.backoffLimit(j))
-	case diag.BlockedByKind:
+	case queue.BlockedByKind:
 		return s.explainKind(j, b)
-	case diag.BlockedByExpiry:
+	case queue.BlockedByExpiry:
 		return s.explainExpiry(e)
-	case diag.BlockedByPause:
+	case queue.BlockedByPause:
 		if j.queue == pausedQueue && !b.Until.IsZero() { // a step back may double it
 			return s.explainDelay(b.Until, s.clock.now().Add(2*longestPause))
 		}
@@ -41,17 +40,17 @@ func (s *sim) explain(j *job, e queue.Entry) (wait time.Duration, objection stri
 			return 0, "the queue is not paused"
 		}
 		return indefinitely, ""
-	case diag.BlockedByRate:
+	case queue.BlockedByRate:
 		return s.explainRate(j, b, "", s.limits.Rate, s.limits.Per)
-	case diag.BlockedByGroupPause:
+	case queue.BlockedByGroupPause:
 		return s.explainGroupPause(j, b)
-	case diag.BlockedByGroupConcurrency:
+	case queue.BlockedByGroupConcurrency:
 		return s.explainGroupConcurrency(j)
-	case diag.BlockedByGroupRate:
+	case queue.BlockedByGroupRate:
 		return s.explainRate(j, b, j.message.Group, s.limits.GroupRate, s.limits.GroupPer)
-	case diag.BlockedByWorkers:
+	case queue.BlockedByWorkers:
 		return s.explainWorkers(j)
-	case diag.BlockedByGeneration, diag.BlockedByChildren, diag.BlockedByKey, diag.BlockedByConcurrency, diag.BlockedByPriority:
+	case queue.BlockedByGeneration, queue.BlockedByChildren, queue.BlockedByKey, queue.BlockedByConcurrency, queue.BlockedByPriority:
 		return s.explainBehind(j, b)
 	}
 	return 0, "no fault has that effect"
@@ -170,15 +169,15 @@ func (s *sim) explainBehind(j *job, b queue.Blocker) (time.Duration, string) {
 	}
 	var blocks bool
 	switch sameQueue := other.queue == j.queue; b.Reason {
-	case diag.BlockedByGeneration:
+	case queue.BlockedByGeneration:
 		blocks = sameQueue && other.ref.ID == j.ref.ID
-	case diag.BlockedByChildren:
+	case queue.BlockedByChildren:
 		blocks = other.parent == j
-	case diag.BlockedByKey:
+	case queue.BlockedByKey:
 		blocks = sameQueue && j.message.Key != "" && other.message.Key == j.message.Key
-	case diag.BlockedByConcurrency:
+	case queue.BlockedByConcurrency:
 		blocks = sameQueue && e.State == queue.Processing && s.atConcurrencyLimit(j.queue)
-	case diag.BlockedByPriority:
+	case queue.BlockedByPriority:
 		blocks = sameQueue && e.State == queue.Ready && other.message.Priority > j.message.Priority
 	}
 	if !blocks {
@@ -190,7 +189,7 @@ func (s *sim) explainBehind(j *job, b queue.Blocker) (time.Duration, string) {
 		}
 	}
 	j.behind = other
-	if b.Reason == diag.BlockedByConcurrency && s.limits.Concurrency > 1 {
+	if b.Reason == queue.BlockedByConcurrency && s.limits.Concurrency > 1 {
 		return 0, "" // another slot may become free first
 	}
 	return max(time.Until(other.excused), 0), ""

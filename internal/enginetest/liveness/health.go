@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -17,14 +16,14 @@ const (
 
 // A finding is the part of a queue.Finding that identifies it.
 type finding struct {
-	code  string
+	code  queue.FindingCode
 	queue string
 }
 
 // expectation holds the findings that a report may have, and whether it must.
 type expectation map[finding]bool
 
-func (e expectation) add(code string, name string, required bool) {
+func (e expectation) add(code queue.FindingCode, name string, required bool) {
 	f := finding{code, name}
 	e[f] = e[f] || required
 }
@@ -73,20 +72,20 @@ func (s *sim) expectedFindings() expectation {
 	// In 1970 nothing has an age, and in an outage the report may stop at that.
 	aged := s.storeFault != clockIn1970 && !s.storeFault.isOutage()
 	if s.paused {
-		e.add(diag.FindingPaused, pausedQueue, aged && !s.clock.repeats(maxWait))
+		e.add(queue.FindingPaused, pausedQueue, aged && !s.clock.repeats(maxWait))
 	}
 	for _, name := range allQueues {
 		if s.unconsumed(name) || s.storeFault.isOutage() || s.storeFault == diskFull {
-			e.add(diag.FindingUnclaimed, name, false)
-			e.add(diag.FindingLimited, name, false)
-			e.add(diag.FindingOverdueLeases, name, false)
+			e.add(queue.FindingUnclaimed, name, false)
+			e.add(queue.FindingLimited, name, false)
+			e.add(queue.FindingOverdueLeases, name, false)
 		}
 	}
 	for _, c := range s.schedules {
 		if s.storeFault != noFault && s.storeFault != clockIn1970 {
 			dueBy := later(s.clock.waitsOut(), s.lastFaultWall).Add(c.period)
 			overdue := !s.jumpedFar && s.clock.now().Sub(dueBy) > maxWait
-			e.add(diag.FindingOverdueTicks, c.Queue, s.storeFault == noWorkers && overdue)
+			e.add(queue.FindingOverdueTicks, c.Queue, s.storeFault == noWorkers && overdue)
 		}
 	}
 	for _, j := range s.jobs {
@@ -100,33 +99,33 @@ func (s *sim) expectedFindings() expectation {
 func (s *sim) expectStoreFindings(e expectation) {
 	switch s.storeFault {
 	case clockIn1970:
-		e.add(diag.FindingClock, "", true)
+		e.add(queue.FindingClock, "", true)
 	case diskFull:
-		e.add(diag.FindingLowSpace, "", true)
+		e.add(queue.FindingLowSpace, "", true)
 	case stoppedWriter:
-		e.add(diag.FindingStuckLock, "", true)
+		e.add(queue.FindingStuckLock, "", true)
 	case deadWriter:
-		e.add(diag.FindingNeedsRecovery, "", true)
+		e.add(queue.FindingNeedsRecovery, "", true)
 	}
 	if s.diskTight {
-		e.add(diag.FindingLowSpace, "", false)
+		e.add(queue.FindingLowSpace, "", false)
 	}
 	// The store waits out a small step back, and cannot correct a large one
 	// without a worker.
 	if s.clock.waitsOut().After(s.clock.now()) || s.jumpedFar && s.storeFault != noFault {
-		e.add(diag.FindingClock, "", false)
+		e.add(queue.FindingClock, "", false)
 	}
 }
 
 // expectJobFindings adds the findings that a live job calls for.
 func (s *sim) expectJobFindings(e expectation, j *job, aged bool) {
 	if j.message.Kind != "" && j.claim != nil {
-		e.add(diag.FindingUnhandledKind, j.queue, aged && j.claim.unhandled && j.message.Kind == orphanKind)
+		e.add(queue.FindingUnhandledKind, j.queue, aged && j.claim.unhandled && j.message.Kind == orphanKind)
 	}
 	if s.storeFault.isOutage() {
-		e.add(diag.FindingClock, j.queue, false)
+		e.add(queue.FindingClock, j.queue, false)
 		if s.groupStopped && j.queue == mainQueue && j.message.Group == stoppedGroup {
-			e.add(diag.FindingPaused, j.queue, false)
+			e.add(queue.FindingPaused, j.queue, false)
 		}
 		return
 	}
@@ -147,26 +146,26 @@ func (s *sim) expectReadyFindings(e expectation, j *job, aged bool) {
 		// The other queues may report a pause or a limit instead.
 		plain := j.queue == mainQueue || j.queue == sideQueue
 		waited := j.witness && j.claim == nil && s.unconsumed(j.queue) && !s.clock.repeats(maxWait)
-		e.add(diag.FindingUnclaimed, j.queue, aged && plain && waited)
+		e.add(queue.FindingUnclaimed, j.queue, aged && plain && waited)
 	}
 	if s.atConcurrencyLimit(j.queue) {
-		e.add(diag.FindingLimited, j.queue, false)
+		e.add(queue.FindingLimited, j.queue, false)
 	}
 	if _, objection := s.explainGroupConcurrency(j); objection == "" {
-		e.add(diag.FindingLimited, j.queue, false)
+		e.add(queue.FindingLimited, j.queue, false)
 	}
 	if j.message.Group == stoppedGroup { // reported once no other message is ready
-		e.add(diag.FindingPaused, j.queue, false)
-		e.add(diag.FindingLimited, j.queue, false)
+		e.add(queue.FindingPaused, j.queue, false)
+		e.add(queue.FindingLimited, j.queue, false)
 	}
 }
 
 func (s *sim) expectLeaseFindings(e expectation, j *job, stored queue.Entry, aged bool) {
 	switch left := stored.Deadline.Sub(s.clock.now()); {
 	case stored.Overdue:
-		e.add(diag.FindingOverdueLeases, j.queue, aged && -left > maxWait)
+		e.add(queue.FindingOverdueLeases, j.queue, aged && -left > maxWait)
 	case left > s.lease: // it was taken while the clock was ahead
 		abandoned := j.claim == nil || !j.claim.process.alive()
-		e.add(diag.FindingClock, j.queue, aged && abandoned && left > s.lease+maxWait)
+		e.add(queue.FindingClock, j.queue, aged && abandoned && left > s.lease+maxWait)
 	}
 }

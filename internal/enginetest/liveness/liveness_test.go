@@ -10,7 +10,6 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -174,7 +173,7 @@ func (m mutant) Show(ctx context.Context, name, id string) ([]queue.Entry, error
 	entries, err := m.Store.Show(ctx, name, id)
 	if m.bug == blamesPause {
 		for i := range entries {
-			entries[i].Blocker = queue.Blocker{Reason: diag.BlockedByPause}
+			entries[i].Blocker = queue.Blocker{Reason: queue.BlockedByPause}
 		}
 	}
 	return entries, err
@@ -237,7 +236,7 @@ func (m mutant) Health(ctx context.Context, o queue.HealthOptions) (queue.Health
 	case hidesFindings:
 		h.Findings = nil
 	case inventsFinding:
-		h.Findings = append(h.Findings, queue.Finding{Code: diag.FindingLowSpace, Remedy: "none"})
+		h.Findings = append(h.Findings, queue.Finding{Code: queue.FindingLowSpace, Remedy: "none"})
 	case writesInHealth:
 		m.heartbeat(ctx)
 	}

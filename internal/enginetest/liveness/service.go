@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/holdfast/internal/testhook"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -60,8 +60,8 @@ func (s *sim) exited(p *process, terminated bool, err error) {
 }
 
 func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
-	ctx = testhook.WithClock(ctx, s.clock.now)
-	ctx = testhook.WithDraw(ctx, newDraw(newDice(s.seed, firstProcessStream+p.number)))
+	ctx = clock.WithWall(ctx, s.clock.now)
+	ctx = clock.WithJitter(ctx, newDraw(newDice(s.seed, firstProcessStream+p.number)))
 	store := &workerStore{p.handle.Store, s, p}
 	logger := slog.New(&logCounter{s, v, p})
 
@@ -96,7 +96,7 @@ func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
 	return g.Run(ctx)
 }
 
-func newDraw(r dice) testhook.DrawFunc {
+func newDraw(r dice) clock.JitterFunc {
 	var mu sync.Mutex
 	return func(most time.Duration) time.Duration {
 		mu.Lock()

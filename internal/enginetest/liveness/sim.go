@@ -21,7 +21,7 @@ type sim struct {
 	t       *testing.T
 	seed    uint64
 	began   time.Time
-	clock   *clock
+	clock   *simClock
 	backend Backend
 	report  *report
 
@@ -51,7 +51,7 @@ const (
 func newSim(t *testing.T, engine Engine, seed uint64, r *report) *sim {
 	s := &sim{plan: newPlan(newDice(seed, planStream)), t: t, seed: seed, began: time.Now(), report: r}
 	s.generations = map[string]*job{}
-	s.clock = &clock{began: s.began, bootID: s.bootID}
+	s.clock = &simClock{began: s.began, bootID: s.bootID}
 	s.backend = engine(t, s.clock.instant, newDice(seed, engineStream).Rand)
 	s.clock.suspend(7 * 24 * time.Hour) // so that only 1970 is earlier than the store's creation
 	return s

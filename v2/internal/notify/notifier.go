@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/holdfast/internal/bootclock"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -50,11 +50,11 @@ type Waiter struct {
 
 // Observed is the version of the store that a waiter last checked.
 type Observed struct {
-	Commit disk.Token     // of the committed state
-	File   fsguard.Info   // state.json
-	young  bool           // the file was new; see poll
-	clock  bootclock.Mark // the store's clock at the check
-	Next   int64          // when a message becomes due, Unix milliseconds; 0: never by itself
+	Commit disk.Token   // of the committed state
+	File   fsguard.Info // state.json
+	young  bool         // the file was new; see poll
+	clock  clock.Mark   // the store's clock at the check
+	Next   int64        // when a message becomes due, Unix milliseconds; 0: never by itself
 }
 
 // New returns a Notifier for the store in dir. Tests may turn polling off.
@@ -68,7 +68,7 @@ func New(fs fsguard.FS, now func() core.Instant, dir string, pollOff bool) *Noti
 // Observe returns the observation of the state.json that holds commit. now is
 // the time that the check uses.
 func Observe(commit disk.Token, file fsguard.Info, now time.Time) Observed {
-	return Observed{Commit: commit, File: file, young: young(file), clock: bootclock.NewMark(now)}
+	return Observed{Commit: commit, File: file, young: young(file), clock: clock.NewMark(now)}
 }
 
 // Observations returns what each waiter seen when it last began to wait.

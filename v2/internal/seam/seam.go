@@ -10,7 +10,7 @@ import (
 	"io"
 	"time"
 
-	"example.com/holdfast/internal/bootclock"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/groupcommit"
@@ -26,7 +26,7 @@ type Clock interface{ Now() core.Instant }
 // SystemClock reads the wall clock and the time since boot.
 type SystemClock struct{}
 
-func (SystemClock) Now() core.Instant { return core.Instant(bootclock.Read()) }
+func (SystemClock) Now() core.Instant { return core.Instant(clock.Read()) }
 
 // Options are the options of a store that only tests set.
 type Options struct {

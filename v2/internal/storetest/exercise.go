@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
@@ -133,7 +132,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 			return errors.Join(err, mustCount(len(held), n))
 		}
 	}
-	reap := func(n int, why string, o queue.ReapOptions) error {
+	reap := func(n int, why queue.ReapCause, o queue.ReapOptions) error {
 		rs, err := s.Reap(ctx, o)
 		for _, r := range rs {
 			if r.Cause != why {
@@ -162,7 +161,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 			return Second(s.Retry(ctx, held[1].Receipt, queue.RetryOptions{MaxFailures: 1}))
 		}},
 		{"snooze", func() error { return s.Release(ctx, held[2].Receipt, queue.ReleaseOptions{Delay: time.Hour}) }},
-		{"reap one", func() error { return reap(1, diag.ByOperator, queue.ReapOptions{Receipt: &held[3].Receipt}) }},
+		{"reap one", func() error { return reap(1, queue.ReapedByOperator, queue.ReapOptions{Receipt: &held[3].Receipt}) }},
 		{"extend what was reaped", func() error { _, err := s.Extend(ctx, held[3].Receipt, time.Hour); return err }},
 		{"reap skips live holders", func() error { return reap(0, "", queue.ReapOptions{}) }},
 		{"reprocess", func() error { return byname.Reprocess(ctx, s, held[1].Receipt.ID, queue.ReprocessOptions{}) }},
@@ -175,7 +174,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 		}},
 		{"reap a dead holder", func() error {
 			claims := leaveDeadHolder(ctx, dir, "lease")
-			return errors.Join(claims, reap(1, diag.ByWorkerDeath, queue.ReapOptions{}))
+			return errors.Join(claims, reap(1, queue.ReapedByWorkerDeath, queue.ReapOptions{}))
 		}},
 		{"failed namespace", func() error { return s.SetFailedNamespace(ctx, "lease", "aside") }},
 		{"update", func() error {

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
@@ -91,7 +91,7 @@ func probeLock(args []string) error {
 // Probe runs probeLock in a child. how is "try" or "wait".
 func (o ExternalLock) Probe(t testing.TB, how string) string {
 	t.Helper()
-	p := reexec.Start(t, "probe the lock", o.File.Name(), how)
+	p := testrun.StartRole(t, "probe the lock", o.File.Name(), how)
 	lines, err := p.Rest()
 	if err != nil || len(lines) != 1 {
 		t.Fatalf("probe: %v %q", err, lines)

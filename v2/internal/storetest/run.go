@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -62,5 +61,5 @@ var Roles = map[string]func(args []string) error{"probe the lock": probeLock}
 // Main runs the tests, or a role in a child process. Call it from TestMain.
 func Main(m *testing.M) {
 	debug.SetGCPercent(400) // explorations allocate much and keep little
-	reexec.Main(m, Roles)
+	testrun.Main(m, Roles)
 }

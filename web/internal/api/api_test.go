@@ -17,7 +17,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 
 	"example.com/holdfast/engine/memory"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -40,11 +40,11 @@ func TestMessageLifecycle(t *testing.T) {
 		}
 		return got.Deliveries[0]
 	}
-	done := must[forms.Enqueued](t, 200, do("/v1/enqueue", `{"queue":"chat/in","id":"a","payload":{"n":12345678901234567890.10,"h":"<b>"}}`))
+	done := must[wire.Enqueued](t, 200, do("/v1/enqueue", `{"queue":"chat/in","id":"a","payload":{"n":12345678901234567890.10,"h":"<b>"}}`))
 	if done.ID != "a" || done.Generation == "" || done.Revision == 0 {
 		t.Errorf("enqueued %+v", done)
 	}
-	if kept := must[forms.Enqueued](t, 200, do("/v1/enqueue", `{"queue":"chat/in","id":"a","payload":1,"if_exists":"keep"}`)); !kept.Kept {
+	if kept := must[wire.Enqueued](t, 200, do("/v1/enqueue", `{"queue":"chat/in","id":"a","payload":1,"if_exists":"keep"}`)); !kept.Kept {
 		t.Errorf("kept: %+v", kept)
 	}
 	batch := must[enqueueBatchOut](t, 200, do("/v1/enqueue-batch", `{"queue":"chat/in","messages":[{"id":"b","payload":null},{"id":"c","payload":3,"delay_ms":3600000}]}`))
@@ -62,7 +62,7 @@ func TestMessageLifecycle(t *testing.T) {
 	if got := must[extendOut](t, 200, do("/v1/extend", `{"receipt":"`+d.Receipt+`","lease_ms":7200000}`)); got.Deadline == nil || !got.Deadline.After(*d.Deadline) {
 		t.Errorf("extended to %v from %v", got.Deadline, d.Deadline)
 	}
-	if got := must[forms.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "retried" {
+	if got := must[wire.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "retried" {
 		t.Errorf("retried: %+v", got)
 	}
 	d = claimOne()
@@ -104,7 +104,7 @@ func TestMessageLifecycle(t *testing.T) {
 	}
 	do("/v1/resume", `{"queue":"chat/in"}`)
 	d = claimOne()
-	if got := must[forms.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","max_failures":1,"cause":"x"}`)); got.Result != "failed" || got.FailedName != d.ID {
+	if got := must[wire.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","max_failures":1,"cause":"x"}`)); got.Result != "failed" || got.FailedName != d.ID {
 		t.Errorf("retried at the cap: %+v", got)
 	}
 	do("/v1/purge", `{"failed_name":"`+d.ID+`"}`)
@@ -192,7 +192,7 @@ func TestUncertain(t *testing.T) {
 	const body = `{"queue":"mail","id":"a","payload":1}`
 
 	s.store.resolve = func(*queue.UncertainError) (bool, error) { return true, nil }
-	if got := must[forms.Enqueued](t, 200, second(s.post("/v1/enqueue", body))); got.Generation != "g" {
+	if got := must[wire.Enqueued](t, 200, second(s.post("/v1/enqueue", body))); got.Generation != "g" {
 		t.Errorf("committed: %+v", got)
 	}
 	s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, nil }
@@ -343,7 +343,7 @@ func TestDisconnectReleasesClaims(t *testing.T) {
 	for _, path := range []string{"/v1/claim", "/v1/load"} {
 		s := newFixture(t)
 		status, body := s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)
-		must[forms.Enqueued](t, status, body)
+		must[wire.Enqueued](t, status, body)
 		ctx, leave := context.WithCancel(t.Context())
 		s.store.leave = leave
 		body = `{"queue":"mail","lease_ms":86400000}`

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/web/internal/timeline"
+	"example.com/holdfast/web/internal/monitor"
 )
 
 // Beyond the limit, a waiting claim is refused unless a message is due.
@@ -55,7 +55,7 @@ func TestClaimResponseIsBounded(t *testing.T) {
 		return o
 	}
 	for _, id := range []string{"a", "b", "c"} {
-		must[forms.Enqueued](t, 200, second(s.post("/v1/enqueue", `{"queue":"mail","id":"`+id+`","payload":"four"}`)))
+		must[wire.Enqueued](t, 200, second(s.post("/v1/enqueue", `{"queue":"mail","id":"`+id+`","payload":"four"}`)))
 	}
 	for _, want := range []int{2, 1, 0} {
 		got := must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"mail","lease_ms":60000,"max":100}`)))
@@ -73,7 +73,7 @@ func TestHistoryFillsWithoutClients(t *testing.T) {
 		defer s.Close()
 		time.Sleep(2*time.Minute + time.Second)
 		for span, want := range map[string]int{"hour": 25, "day": 2} {
-			if got := query[timeline.Series](s, "/v1/history?queue=q&range="+span, "").Processing; len(got) != want || got[0] != 1 {
+			if got := query[monitor.Series](s, "/v1/history?queue=q&range="+span, "").Processing; len(got) != want || got[0] != 1 {
 				t.Errorf("%s: got %v, want %d samples of 1", span, got, want)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 )
 
 // decodeBody decodes a request's JSON object into v, a pointer to a struct.
@@ -32,7 +32,7 @@ func decodeBody(w http.ResponseWriter, r *http.Request, limit int64, v any) erro
 	case err != nil:
 		return badf("the request body is incomplete")
 	}
-	return forms.Decode(body, v)
+	return wire.Decode(body, v)
 }
 
 // decodeQuery is like decodeBody for query parameters.
@@ -42,9 +42,9 @@ func decodeQuery(query string, v any) error {
 		return badf("the query string is malformed")
 	}
 	to := reflect.ValueOf(v).Elem()
-	fields := forms.Fields(to.Type())
+	fields := wire.Fields(to.Type())
 	for name, values := range given {
-		i, err := forms.Find(fields, "parameter", name)
+		i, err := wire.FindField(fields, "parameter", name)
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 )
 
 func TestInvalidBodies(t *testing.T) {
@@ -100,7 +100,7 @@ func TestInvalidBatchAllocatesLittle(t *testing.T) {
 	body := []byte(`{"queue":"a","messages":[` + strings.Repeat("0,", 1<<20) + `0]}`)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	if err := forms.Decode(body, &enqueueBatchIn{}); err == nil {
+	if err := wire.Decode(body, &enqueueBatchIn{}); err == nil {
 		t.Fatal("the invalid batch was accepted")
 	}
 	runtime.ReadMemStats(&after)
@@ -128,8 +128,8 @@ func FuzzDecodeRequest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, which uint8, body []byte) {
 		in := ins[int(which)%len(ins)]
 		v := reflect.New(in)
-		if err := forms.Decode(body, v.Interface()); err != nil {
-			if !errors.As(err, new(forms.Error)) {
+		if err := wire.Decode(body, v.Interface()); err != nil {
+			if !errors.As(err, new(wire.Error)) {
 				t.Errorf("unexpected error type: %v", err)
 			}
 			return
@@ -139,11 +139,11 @@ func FuzzDecodeRequest(f *testing.F) {
 			t.Fatalf("accepted a non-object: %v", err)
 		}
 		for name := range fields {
-			if _, err := forms.Find(forms.Fields(in), "field", name); err != nil {
+			if _, err := wire.FindField(wire.Fields(in), "field", name); err != nil {
 				t.Errorf("accepted the unknown field %q", name)
 			}
 		}
-		for _, field := range forms.Fields(in) {
+		for _, field := range wire.Fields(in) {
 			if _, exists := fields[field.JSON]; field.Required && !exists {
 				t.Errorf("accepted a body without the required field %s", field.JSON)
 			}
@@ -156,8 +156,8 @@ func TestDecodingKeepsPayloads(t *testing.T) {
 		var one enqueueIn
 		var batch enqueueBatchIn
 		err := errors.Join(
-			forms.Decode([]byte(`{"queue":"q","payload":`+payload+`}`), &one),
-			forms.Decode([]byte(`{"queue":"q","messages":[{"payload":`+payload+`}]}`), &batch))
+			wire.Decode([]byte(`{"queue":"q","payload":`+payload+`}`), &one),
+			wire.Decode([]byte(`{"queue":"q","messages":[{"payload":`+payload+`}]}`), &batch))
 		if err != nil || string(one.Payload) != payload || string(batch.Messages[0].Payload) != payload {
 			t.Errorf("%q: got %q, %+v, %v", payload, one.Payload, batch.Messages, err)
 		}

@@ -5,36 +5,36 @@ package api
 import (
 	"context"
 
-	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
 type enqueueIn struct {
 	Queue string `json:"queue" required:"true"`
-	forms.Message
+	wire.Message
 }
 
-func enqueue(ctx context.Context, s *Server, in enqueueIn) (forms.Enqueued, error) {
+func enqueue(ctx context.Context, s *Server, in enqueueIn) (wire.Enqueued, error) {
 	m, err := in.Value()
 	if err != nil {
-		return forms.Enqueued{}, err
+		return wire.Enqueued{}, err
 	}
 	done, err := s.Store.Enqueue(ctx, in.Queue, m)
 	u, err := s.resolve(ctx, err)
 	if u != nil && len(u.Enqueued) > 0 {
 		done = u.Enqueued[0]
 	}
-	return forms.Enqueued(done), err
+	return wire.Enqueued(done), err
 }
 
 type enqueueBatchIn struct {
-	Queue    string          `json:"queue" required:"true"`
-	Messages []forms.Message `json:"messages" required:"true" doc:"1 to 10,000 messages"`
+	Queue    string         `json:"queue" required:"true"`
+	Messages []wire.Message `json:"messages" required:"true" doc:"1 to 10,000 messages"`
 }
 
 type enqueueBatchOut struct {
-	Enqueued []forms.Enqueued `json:"enqueued" doc:"in request order; in a flow, each parent precedes its children"`
+	Enqueued []wire.Enqueued `json:"enqueued" doc:"in request order; in a flow, each parent precedes its children"`
 }
 
 func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBatchOut, error) {
@@ -57,7 +57,7 @@ func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBat
 	return enqueueBatchOut{enqueuedLines(done)}, err
 }
 
-func enqueueFlow(ctx context.Context, s *Server, in forms.Flow) (enqueueBatchOut, error) {
+func enqueueFlow(ctx context.Context, s *Server, in wire.Flow) (enqueueBatchOut, error) {
 	f, err := in.Value()
 	if err != nil {
 		return enqueueBatchOut{}, err

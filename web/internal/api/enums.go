@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"example.com/holdfast/internal/errcode"
+	"example.com/holdfast/internal/wire"
 )
 
 // enums lists the values of the string fields that have a tag such as
@@ -34,7 +34,7 @@ var enums = map[string][]string{
 }
 
 func errorCodes() []string {
-	codes := slices.AppendSeq(errcode.Codes(), maps.Keys(ownCodes))
+	codes := slices.AppendSeq(wire.ErrorCodes(), maps.Keys(ownCodes))
 	slices.Sort(codes)
 	return slices.Compact(codes)
 }

@@ -9,14 +9,13 @@ import (
 	"net/http"
 	"strings"
 
-	"example.com/holdfast/internal/errcode"
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
 // ownCodes maps the server's own error codes to HTTP statuses. All other codes
-// come from package errcode.
+// come from package wire.
 var ownCodes = map[string]int{
 	"unauthorized":   http.StatusUnauthorized,
 	"forbidden":      http.StatusForbidden,
@@ -36,7 +35,7 @@ type serverError struct{ code, text string }
 func (e *serverError) Error() string { return e.text }
 
 func badf(format string, args ...any) error {
-	return forms.Error(fmt.Sprintf(format, args...))
+	return wire.Error(fmt.Sprintf(format, args...))
 }
 
 // An errorLine is the body of an error response. Code is stable; Error may
@@ -54,9 +53,9 @@ type errorLine struct {
 	Namespace  string        `json:"namespace,omitempty" doc:"of failed_name; omitted for the default namespace"`
 	Refused    []refusalLine `json:"refused,omitempty" doc:"the messages that caused a batch to be refused"`
 
-	Revision  uint64           `json:"revision,omitempty" doc:"the revision of an uncertain commit, if it took effect"`
-	Uncertain bool             `json:"uncertain,omitempty" doc:"the request may or may not have taken effect"`
-	Enqueued  []forms.Enqueued `json:"enqueued,omitempty" doc:"the messages that an uncertain enqueue may have added"`
+	Revision  uint64          `json:"revision,omitempty" doc:"the revision of an uncertain commit, if it took effect"`
+	Uncertain bool            `json:"uncertain,omitempty" doc:"the request may or may not have taken effect"`
+	Enqueued  []wire.Enqueued `json:"enqueued,omitempty" doc:"the messages that an uncertain enqueue may have added"`
 }
 
 type refusalLine struct {
@@ -71,18 +70,18 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 	if errors.As(err, &own) {
 		return errorLine{Error: own.text, Code: own.code}, ownCodes[own.code]
 	}
-	if errors.As(err, new(forms.Error)) {
+	if errors.As(err, new(wire.Error)) {
 		return errorLine{Error: err.Error(), Code: "bad_request"}, ownCodes["bad_request"]
 	}
-	text, field := forms.Reword(err)
-	if stale, ok := errors.AsType[errcode.StaleLock](err); ok {
+	text, field := wire.Reword(err)
+	if stale, ok := errors.AsType[wire.StaleLock](err); ok {
 		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) + "; run: " + strings.TrimSpace("holdfast recover "+s.StoreFlags)
 	}
 	if errors.Is(err, queue.ErrChildLost) {
 		text += "; to run the parent anyway, send it to /v1/reprocess with without_children"
 	}
 	l := errorLine{Error: strings.ReplaceAll(text, "\n", " "), Field: field}
-	code, status := errcode.Of(err)
+	code, status := wire.ErrorCode(err)
 	l.Code = code
 	var lost *queue.LostError
 	var damaged *queue.DamagedError
@@ -104,8 +103,8 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 		l.FailedName = damaged.FailedName
 	case errors.As(err, &batch):
 		for _, r := range batch.Refused {
-			code, _ := errcode.Of(r.Err)
-			text, _ := forms.Reword(r.Err)
+			code, _ := wire.ErrorCode(r.Err)
+			text, _ := wire.Reword(r.Err)
 			l.Refused = append(l.Refused, refusalLine{r.Index, code, text})
 		}
 	}
@@ -129,9 +128,9 @@ func WriteNoRoute(w http.ResponseWriter) {
 		"set web.Options.Prefix or use http.StripPrefix; for holdfast serve, set --url")
 }
 
-// resolve calls [uncertain.Resolve] on the server's store.
+// resolve calls [ops.Resolve] on the server's store.
 func (s *Server) resolve(ctx context.Context, err error) (*queue.UncertainError, error) {
-	return uncertain.Resolve(ctx, s.Store, err)
+	return ops.Resolve(ctx, s.Store, err)
 }
 
 // jsonErrorWriter converts the router's 404 and 405 responses to JSON errors.

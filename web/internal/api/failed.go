@@ -10,8 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"example.com/holdfast/internal/triage"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
@@ -55,16 +54,16 @@ func (in failedIn) entry(ctx context.Context, s queue.Store) (queue.Entry, error
 }
 
 // target returns the failure that in names.
-func (in failedIn) target(ctx context.Context, s *Server) (triage.Target, error) {
+func (in failedIn) target(ctx context.Context, s *Server) (ops.Target, error) {
 	// A name alone needs no read.
 	if in.Name != "" && in == (failedIn{Name: in.Name, Namespace: in.Namespace}) {
-		return triage.Target{Namespace: in.Namespace, FailedName: in.Name}, nil
+		return ops.Target{Namespace: in.Namespace, FailedName: in.Name}, nil
 	}
 	e, err := in.entry(ctx, s.Store)
 	if err != nil {
-		return triage.Target{}, err
+		return ops.Target{}, err
 	}
-	return triage.Targets([]queue.Entry{e})[0], nil
+	return ops.Targets([]queue.Entry{e})[0], nil
 }
 
 type reprocessIn struct {
@@ -81,7 +80,7 @@ func reprocess(ctx context.Context, s *Server, in reprocessIn) (nothing, error) 
 	target.WithoutChildren = in.WithoutChildren
 	target.AcceptDoubtful = true
 	target.FromStart = in.FromStart
-	_, err = uncertain.Apply(ctx, s.Store, triage.Reprocess.Change(target))
+	_, err = ops.Apply(ctx, s.Store, ops.Reprocess.Change(target))
 	return nothing{}, err
 }
 
@@ -90,14 +89,14 @@ func purge(ctx context.Context, s *Server, in failedIn) (nothing, error) {
 	if err != nil {
 		return nothing{}, err
 	}
-	_, err = uncertain.Apply(ctx, s.Store, triage.Purge.Change(target))
+	_, err = ops.Apply(ctx, s.Store, ops.Purge.Change(target))
 	return nothing{}, err
 }
 
 // A selection is a fixed set of failures and the progress made on it.
 type selection struct {
 	sync.Mutex
-	targets  []triage.Target // not yet done or skipped
+	targets  []ops.Target // not yet done or skipped
 	progress progressOut
 }
 
@@ -112,9 +111,9 @@ type selectOut struct {
 	Queues    map[string]int `json:"queues" doc:"the count for each queue"`
 }
 
-func (in selectIn) targets(ctx context.Context, s *Server) ([]triage.Target, error) {
+func (in selectIn) targets(ctx context.Context, s *Server) ([]ops.Target, error) {
 	if in.Messages == nil { // an empty array selects nothing
-		return triage.Select(ctx, s.Reader, in.filter(queue.Failed))
+		return ops.Select(ctx, s.Reader, in.filter(queue.Failed))
 	}
 	if in.filterIn != (filterIn{}) {
 		return nil, badf("messages cannot be combined with a filter")
@@ -129,7 +128,7 @@ func (in selectIn) targets(ctx context.Context, s *Server) ([]triage.Target, err
 			return nil, err
 		}
 	}
-	return triage.Targets(entries), nil
+	return ops.Targets(entries), nil
 }
 
 func selectFailed(ctx context.Context, s *Server, in selectIn) (selectOut, error) {
@@ -165,7 +164,7 @@ type reasonLine struct {
 
 // onSelection returns a handler that applies an action to the next part of a
 // selection.
-func onSelection(action triage.Action) func(context.Context, *Server, selectionIn) (progressOut, error) {
+func onSelection(action ops.Action) func(context.Context, *Server, selectionIn) (progressOut, error) {
 	return func(ctx context.Context, s *Server, in selectionIn) (_ progressOut, err error) {
 		sel, ok := s.selections.Get(in.Selection)
 		if !ok {
@@ -174,7 +173,7 @@ func onSelection(action triage.Action) func(context.Context, *Server, selectionI
 		sel.Lock()
 		defer sel.Unlock()
 		p := &sel.progress
-		sel.targets, err = action.Step(ctx, s.Store, sel.targets, func(t triage.Target, refusal error) {
+		sel.targets, err = action.Step(ctx, s.Store, sel.targets, func(t ops.Target, refusal error) {
 			if refusal == nil {
 				p.Done++
 				return

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/monitor"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/web/internal/monitor"
 )
 
 // probeReuse is how long a report serves anonymous requests. It limits the load
@@ -19,8 +19,8 @@ const probeReuse = time.Second
 // maxScrapes limits the goroutines that a hung disk can collect.
 const maxScrapes = 4
 
-func health(_ context.Context, s *Server, _ nothing) (forms.Health, error) {
-	return forms.HealthOf(s.Monitor.Health(0), s.StoreFlags), nil
+func health(_ context.Context, s *Server, _ nothing) (wire.Health, error) {
+	return wire.HealthOf(s.Monitor.Health(0), s.StoreFlags), nil
 }
 
 // serveProbe handles /healthz. It tells an anonymous caller only whether the
@@ -37,7 +37,7 @@ func (s *Server) serveProbe(w http.ResponseWriter, r *http.Request) {
 		status = http.StatusServiceUnavailable
 	}
 	if trusted {
-		writeJSON(w, status, forms.HealthOf(report, s.StoreFlags))
+		writeJSON(w, status, wire.HealthOf(report, s.StoreFlags))
 		return
 	}
 	writeJSON(w, status, map[string]bool{"ok": status == http.StatusOK})

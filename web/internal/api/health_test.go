@@ -13,10 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/internal/diag"
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/monitor"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/web/internal/monitor"
 )
 
 // probe requests /healthz anonymously.
@@ -47,7 +46,7 @@ func TestOnlyAnOutageFailsTheProbe(t *testing.T) {
 				t.Errorf("without the token: %d %s", status, body)
 			}
 			status, body := s.get("/v1/health")
-			if h := must[forms.Health](t, status, body); h.Severity != severity.String() || h.Findings[0].Remedy != "holdfast reap --dir jobs q" {
+			if h := must[wire.Health](t, status, body); h.Severity != severity.String() || h.Findings[0].Remedy != "holdfast reap --dir jobs q" {
 				t.Errorf("/v1/health: %s", body)
 			}
 			if status, detailed := s.get("/healthz"); status != want.status || detailed != body {
@@ -130,7 +129,7 @@ func TestFindingMetricsAreBounded(t *testing.T) {
 	s := newFixture(t)
 	var findings []queue.Finding
 	for i := range monitor.MaxFindings + 1 {
-		findings = append(findings, queue.Finding{Code: diag.FindingUnclaimed, Severity: queue.Warning, Queue: fmt.Sprint("q", i)})
+		findings = append(findings, queue.Finding{Code: queue.FindingUnclaimed, Severity: queue.Warning, Queue: fmt.Sprint("q", i)})
 	}
 	s.report(findings...)
 	if n := strings.Count(s.scrape(), "\nholdfast_health_finding{"); n != monitor.MaxFindings {
@@ -141,7 +140,7 @@ func TestFindingMetricsAreBounded(t *testing.T) {
 // Prometheus rejects a series that occurs twice.
 func TestSimilarFindingsShareASeries(t *testing.T) {
 	s := newFixture(t)
-	f := queue.Finding{Code: diag.FindingOverdueTicks, Severity: queue.Warning, Queue: "q"}
+	f := queue.Finding{Code: queue.FindingOverdueTicks, Severity: queue.Warning, Queue: "q"}
 	s.report(f, f)
 	if n := strings.Count(s.scrape(), "\nholdfast_health_finding{"); n != 1 {
 		t.Errorf("%d series, want 1", n)

@@ -10,40 +10,40 @@ import (
 	"slices"
 	"strconv"
 
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
 type messageOut struct {
-	forms.Outcome
-	Entry     *shownLine      `json:"entry" doc:"null if only its outcome is known, as after a purge"`
-	Ancestors []forms.Outcome `json:"ancestors" doc:"its parents in a flow, starting at the root"`
-	Others    []forms.Outcome `json:"others" doc:"other generations of its ID"`
-	Confirmed bool            `json:"confirmed" doc:"as in /v1/status"`
+	wire.Outcome
+	Entry     *shownLine     `json:"entry" doc:"null if only its outcome is known, as after a purge"`
+	Ancestors []wire.Outcome `json:"ancestors" doc:"its parents in a flow, starting at the root"`
+	Others    []wire.Outcome `json:"others" doc:"other generations of its ID"`
+	Confirmed bool           `json:"confirmed" doc:"as in /v1/status"`
 }
 
 func message(ctx context.Context, s *Server, in refIn) (out messageOut, err error) {
-	o, e, err := triage.Show(ctx, s.Reader, queue.Ref(in))
+	o, e, err := ops.Show(ctx, s.Reader, queue.Ref(in))
 	if err != nil {
 		return out, err
 	}
 	if o.State == queue.Unknown {
 		return out, fmt.Errorf("%s/%s: %w", in.Queue, in.ID, queue.ErrNotFound)
 	}
-	out = messageOut{Outcome: forms.OutcomeOf(o), Ancestors: []forms.Outcome{}}
+	out = messageOut{Outcome: wire.OutcomeOf(o), Ancestors: []wire.Outcome{}}
 	if e != nil {
 		out.Entry = new(entryOf(*e))
 	}
 	for e != nil && e.Parent.ID != "" {
-		o, e, err = triage.Show(ctx, s.Reader, e.Parent)
+		o, e, err = ops.Show(ctx, s.Reader, e.Parent)
 		if err != nil {
 			return out, err
 		}
-		out.Ancestors = slices.Insert(out.Ancestors, 0, forms.OutcomeOf(o))
+		out.Ancestors = slices.Insert(out.Ancestors, 0, wire.OutcomeOf(o))
 	}
 	found, err := find(ctx, s, findIn{in.ID, anyQueueIn{in.Queue}})
-	out.Others = slices.DeleteFunc(found.Matches, func(o forms.Outcome) bool { return o.ID != in.ID || o.Ref == out.Ref })
+	out.Others = slices.DeleteFunc(found.Matches, func(o wire.Outcome) bool { return o.ID != in.ID || o.Ref == out.Ref })
 	out.Confirmed = found.Confirmed
 	return out, err
 }
@@ -55,7 +55,7 @@ type childrenIn struct {
 }
 
 type childLine struct {
-	forms.Outcome
+	wire.Outcome
 	Children int `json:"children,omitempty" doc:"the number of its own children; reported only with limit"`
 }
 
@@ -97,7 +97,7 @@ func children(ctx context.Context, s *Server, in childrenIn) (out childrenOut, e
 				return out, err
 			}
 		}
-		out.Children = append(out.Children, childLine{forms.OutcomeOf(o), len(own)})
+		out.Children = append(out.Children, childLine{wire.OutcomeOf(o), len(own)})
 	}
 	return out, nil
 }

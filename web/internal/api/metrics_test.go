@@ -14,8 +14,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"example.com/holdfast/internal/monitor"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/web/internal/monitor"
 )
 
 // scrape returns the body of /metrics.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 )
 
 type object = map[string]any
@@ -69,7 +69,7 @@ func serveDescription() http.Handler {
 func jsonContent(schema object) object { return object{"application/json": object{"schema": schema}} }
 
 func parametersOf(t reflect.Type, schemas *schemaSet) (all []object) {
-	for _, f := range forms.Fields(t) {
+	for _, f := range wire.Fields(t) {
 		all = append(all, object{
 			"name": f.JSON, "in": "query", "required": f.Required, "description": f.Tag.Get("doc"),
 			"schema": schemas.ofField(f, inRequest),

@@ -6,8 +6,8 @@ import (
 	"cmp"
 	"context"
 
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -17,9 +17,9 @@ type refIn struct {
 	Generation string `json:"generation" doc:"default: the newest generation; for cancel and run-now, all live ones"`
 }
 
-func outcome(ctx context.Context, s *Server, in refIn) (forms.Outcome, error) {
+func outcome(ctx context.Context, s *Server, in refIn) (wire.Outcome, error) {
 	out, err := s.Reader.Outcome(ctx, queue.Ref(in))
-	return forms.OutcomeOf(out), err
+	return wire.OutcomeOf(out), err
 }
 
 type waitOutcomeIn struct {
@@ -28,14 +28,14 @@ type waitOutcomeIn struct {
 }
 
 // waitOutcome is a POST because it may raise the message's retention.
-func waitOutcome(ctx context.Context, s *Server, in waitOutcomeIn) (forms.Outcome, error) {
+func waitOutcome(ctx context.Context, s *Server, in waitOutcomeIn) (wire.Outcome, error) {
 	waits, done, err := s.waitContext(ctx, cmp.Or(in.WaitMS, maxWait.Milliseconds()))
 	if err != nil {
-		return forms.Outcome{}, err
+		return wire.Outcome{}, err
 	}
 	defer done()
 	if err := s.takeWaitSlot(); err != nil {
-		return forms.Outcome{}, err
+		return wire.Outcome{}, err
 	}
 	defer func() { <-s.waits }()
 	out, err := s.Store.WaitOutcome(waits, queue.Ref(in.refIn))
@@ -46,7 +46,7 @@ func waitOutcome(ctx context.Context, s *Server, in waitOutcomeIn) (forms.Outcom
 			out, err = s.Store.WaitOutcome(ctx, out.Ref)
 		}
 	}
-	return forms.OutcomeOf(out), err
+	return wire.OutcomeOf(out), err
 }
 
 type cancelOut struct {
@@ -68,6 +68,6 @@ func runNow(ctx context.Context, s *Server, in refIn) (nothing, error) {
 }
 
 func forget(ctx context.Context, s *Server, in refIn) (nothing, error) {
-	_, err := uncertain.Apply(ctx, s.Store, queue.ForgetChange{Ref: queue.Ref(in)})
+	_, err := ops.Apply(ctx, s.Store, queue.ForgetChange{Ref: queue.Ref(in)})
 	return nothing{}, err
 }

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -27,7 +27,7 @@ type pauseIn struct {
 
 func pause(ctx context.Context, s *Server, in pauseIn) (nothing, error) {
 	o := queue.PauseOptions{Group: in.Group}
-	if err := forms.SetDuration(&o.For, "for_ms", in.ForMS); err != nil {
+	if err := wire.SetDuration(&o.For, "for_ms", in.ForMS); err != nil {
 		return nothing{}, err
 	}
 	_, err := s.resolve(ctx, s.Store.Pause(ctx, in.Queue, o))
@@ -46,8 +46,8 @@ type listGroupsIn struct {
 }
 
 type listGroupsOut struct {
-	Groups []forms.GroupStatus `json:"groups" doc:"sorted by name"`
-	Next   string              `json:"next" doc:"pass as after to continue; empty on the last page"`
+	Groups []wire.GroupStatus `json:"groups" doc:"sorted by name"`
+	Next   string             `json:"next" doc:"pass as after to continue; empty on the last page"`
 }
 
 func listGroups(ctx context.Context, s *Server, in listGroupsIn) (listGroupsOut, error) {
@@ -56,7 +56,7 @@ func listGroups(ctx context.Context, s *Server, in listGroupsIn) (listGroupsOut,
 		return listGroupsOut{}, err
 	}
 	page, err := s.Reader.ListGroups(ctx, in.Queue, queue.ListGroupsOptions{After: in.After, Limit: limit})
-	return listGroupsOut{convert(page.Groups, forms.GroupStatusOf), page.Next}, err
+	return listGroupsOut{convert(page.Groups, wire.GroupStatusOf), page.Next}, err
 }
 
 type deleteQueueOut struct {
@@ -74,24 +74,24 @@ func deleteQueue(ctx context.Context, s *Server, in queueIn) (deleteQueueOut, er
 
 type configureIn struct {
 	queueIn
-	forms.SettingsUpdate
+	wire.SettingsUpdate
 }
 
-func configure(ctx context.Context, s *Server, in configureIn) (forms.Settings, error) {
+func configure(ctx context.Context, s *Server, in configureIn) (wire.Settings, error) {
 	settings, only, err := in.Value()
 	if err != nil {
-		return forms.Settings{}, err
+		return wire.Settings{}, err
 	}
 	if len(only) > 0 {
 		if _, err := s.resolve(ctx, s.Store.Configure(ctx, in.Queue, settings, only...)); err != nil {
-			return forms.Settings{}, err
+			return wire.Settings{}, err
 		}
 	}
 	st, err := s.Store.Status(ctx, queue.StatusOptions{Queues: []string{in.Queue}})
-	return forms.SettingsOf(st.Queues[in.Queue].Settings), err
+	return wire.SettingsOf(st.Queues[in.Queue].Settings), err
 }
 
-func setPeriodic(ctx context.Context, s *Server, in forms.Periodic) (forms.Periodic, error) {
+func setPeriodic(ctx context.Context, s *Server, in wire.Periodic) (wire.Periodic, error) {
 	p, err := in.Value()
 	if err != nil {
 		return in, err
@@ -101,7 +101,7 @@ func setPeriodic(ctx context.Context, s *Server, in forms.Periodic) (forms.Perio
 	if u != nil && err == nil { // u lacks the next tick, and the call is idempotent
 		p.Next, err = s.Store.SetPeriodic(ctx, p)
 	}
-	return forms.PeriodicOf(p), err
+	return wire.PeriodicOf(p), err
 }
 
 type periodicNameIn struct {
@@ -109,13 +109,13 @@ type periodicNameIn struct {
 	Name string `json:"name" required:"true"`
 }
 
-func runPeriodic(ctx context.Context, s *Server, in periodicNameIn) (forms.Enqueued, error) {
+func runPeriodic(ctx context.Context, s *Server, in periodicNameIn) (wire.Enqueued, error) {
 	done, err := s.Store.RunPeriodic(ctx, in.Queue, in.Name)
 	u, err := s.resolve(ctx, err)
 	if u != nil && len(u.Enqueued) > 0 {
 		done = u.Enqueued[0]
 	}
-	return forms.Enqueued(done), err
+	return wire.Enqueued(done), err
 }
 
 func deletePeriodic(ctx context.Context, s *Server, in periodicNameIn) (nothing, error) {
@@ -124,7 +124,7 @@ func deletePeriodic(ctx context.Context, s *Server, in periodicNameIn) (nothing,
 }
 
 type periodicOut struct {
-	Periodic []forms.Periodic `json:"periodic" doc:"sorted by queue and name"`
+	Periodic []wire.Periodic `json:"periodic" doc:"sorted by queue and name"`
 }
 
 func periodic(ctx context.Context, s *Server, in anyQueueIn) (periodicOut, error) {
@@ -143,5 +143,5 @@ func periodic(ctx context.Context, s *Server, in anyQueueIn) (periodicOut, error
 		}
 		all = append(all, some...)
 	}
-	return periodicOut{convert(all, forms.PeriodicOf)}, nil
+	return periodicOut{convert(all, wire.PeriodicOf)}, nil
 }

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/filestore"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
-// Response types that extend those of package forms or are not shared.
+// Response types that extend those of package wire or are not shared.
 
 type nothing struct{}
 
@@ -24,16 +24,16 @@ func convert[T, F any](all []T, form func(T) F) []F {
 	return out
 }
 
-func enqueuedLines(all []queue.Enqueued) []forms.Enqueued {
-	return convert(all, func(e queue.Enqueued) forms.Enqueued { return forms.Enqueued(e) })
+func enqueuedLines(all []queue.Enqueued) []wire.Enqueued {
+	return convert(all, func(e queue.Enqueued) wire.Enqueued { return wire.Enqueued(e) })
 }
 
 type deliveryLine struct {
-	forms.Delivery
+	wire.Delivery
 	Payload json.RawMessage `json:"payload" doc:"the enqueued value, with white space between tokens removed"`
 }
 
-func deliveryOf(d queue.Delivery) deliveryLine { return deliveryLine{forms.DeliveryOf(d), d.Payload} }
+func deliveryOf(d queue.Delivery) deliveryLine { return deliveryLine{wire.DeliveryOf(d), d.Payload} }
 
 type damagedLine struct {
 	Queue      string `json:"queue"`
@@ -59,7 +59,7 @@ func claimedOf(deliveries []queue.Delivery, damaged []*queue.DamagedError) claim
 }
 
 type queueLine struct {
-	forms.Queue
+	wire.Queue
 	Oldest *time.Time `json:"oldest,omitempty" doc:"when its oldest live message was enqueued, if requested"`
 }
 
@@ -77,11 +77,11 @@ type statusLine struct {
 }
 
 type shownLine struct {
-	forms.Entry
+	wire.Entry
 	Payload     json.RawMessage `json:"payload,omitempty" doc:"omitted if the payload is damaged"`
 	PayloadText string          `json:"payload_text,omitempty" doc:"the payload's exact bytes, as a string"`
 }
 
 func entryOf(e queue.Entry) shownLine {
-	return shownLine{forms.EntryOf(e), e.Payload, string(e.Payload)}
+	return shownLine{wire.EntryOf(e), e.Payload, string(e.Payload)}
 }

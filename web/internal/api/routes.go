@@ -5,7 +5,7 @@ package api
 import (
 	"slices"
 
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
 )
 
 // routes lists the API endpoints. Read-only clients may call every GET, so a GET
@@ -39,8 +39,8 @@ var routes = []route{
 	post("/v1/reprocess", smallBody, "Return a failed message to its queue.", reprocess),
 	post("/v1/purge", smallBody, "Delete a failed message.", purge),
 	post("/v1/select-failed", oneBody, "Select failed messages for a bulk action, without changing them. An empty object selects all.", selectFailed),
-	post("/v1/reprocess-selection", smallBody, "Reprocess up to 1,000 more messages of a selection.", onSelection(triage.Reprocess)),
-	post("/v1/purge-selection", smallBody, "Delete up to 1,000 more messages of a selection.", onSelection(triage.Purge)),
+	post("/v1/reprocess-selection", smallBody, "Reprocess up to 1,000 more messages of a selection.", onSelection(ops.Reprocess)),
+	post("/v1/purge-selection", smallBody, "Delete up to 1,000 more messages of a selection.", onSelection(ops.Purge)),
 
 	get("/v1/status", "Get the counts, counters and settings of queues from one snapshot.", status),
 	get("/v1/health", "List what keeps messages from running, with remedies. Unlike /healthz, it returns 200 during an outage.", health),

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -92,7 +92,7 @@ func (s *schemaSet) define(t reflect.Type, d direction) string {
 	s.types[name] = t
 	s.named[name] = schema
 	var required []string
-	for _, f := range forms.Fields(t) {
+	for _, f := range wire.Fields(t) {
 		properties[f.JSON] = s.ofField(f, d)
 		if d == inRequest && f.Required || d == inResponse && !omitted(f) {
 			required = append(required, f.JSON)
@@ -104,7 +104,7 @@ func (s *schemaSet) define(t reflect.Type, d direction) string {
 	return name
 }
 
-func (s *schemaSet) ofField(f forms.Field, d direction) object {
+func (s *schemaSet) ofField(f wire.Field, d direction) object {
 	t := f.Type
 	if t.Kind() == reflect.Pointer && d == inResponse && omitted(f) {
 		t = t.Elem() // nil is left out, so the field is never null
@@ -123,7 +123,7 @@ func (s *schemaSet) ofField(f forms.Field, d direction) object {
 }
 
 // omitted reports whether encoding/json may leave the field out.
-func omitted(f forms.Field) bool {
+func omitted(f wire.Field) bool {
 	options := strings.Split(f.Tag.Get("json"), ",")[1:]
 	return slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero")
 }

@@ -92,9 +92,9 @@ func TestResponsesThatDeviateAreCaught(t *testing.T) {
 func TestEnumsMatchConstants(t *testing.T) {
 	for _, c := range []struct{ enum, dir, typeOrPrefix string }{
 		{"State", "queue", "State"},
-		{"BlockerReason", "internal/diag", "BlockedBy"},
-		{"FindingCode", "internal/diag", "Finding"},
-		{"ReapCause", "internal/diag", "By"},
+		{"BlockerReason", "queue", "BlockerReason"},
+		{"FindingCode", "queue", "FindingCode"},
+		{"ReapCause", "queue", "ReapCause"},
 	} {
 		want, err := stringConstants(filepath.Join("../../..", c.dir), c.typeOrPrefix)
 		if err != nil {

@@ -7,8 +7,8 @@ import (
 	"context"
 	"time"
 
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -31,8 +31,8 @@ type filterIn struct {
 	ErrorGroup string `json:"error_group" null:"false" doc:"only failed messages in the error group with this ID from /v1/failed-groups"`
 }
 
-func (in filterIn) filter(state queue.State) triage.Filter {
-	return triage.Filter{
+func (in filterIn) filter(state queue.State) ops.Filter {
+	return ops.Filter{
 		Queue: in.Queue, State: state, Text: in.Text, Key: in.Key, Group: in.Group, Kind: in.Kind,
 		Since: in.Since, Until: in.Until, ErrorGroup: in.ErrorGroup,
 	}
@@ -54,12 +54,12 @@ type messagesIn struct {
 }
 
 type listedLine struct {
-	forms.Entry
+	wire.Entry
 	Headline string `json:"error_headline,omitempty" doc:"the line of last_error that says what went wrong"`
 }
 
 func listedOf(e queue.Entry) listedLine {
-	return listedLine{forms.EntryOf(e), triage.Headline(e.LastError)}
+	return listedLine{wire.EntryOf(e), ops.Headline(e.LastError)}
 }
 
 type pageLine struct {
@@ -74,7 +74,7 @@ func messages(ctx context.Context, s *Server, in messagesIn) (pageLine, error) {
 	if err != nil {
 		return pageLine{}, err
 	}
-	p, err := triage.Search(ctx, s.Reader, in.filter(in.State), in.After, limit, maxScan)
+	p, err := ops.Search(ctx, s.Reader, in.filter(in.State), in.After, limit, maxScan)
 	return pageLine{convert(p.Entries, listedOf), p.Next, p.Scanned, p.Confirmed}, err
 }
 
@@ -84,8 +84,8 @@ type findIn struct {
 }
 
 type findOut struct {
-	Matches   []forms.Outcome `json:"matches"`
-	Confirmed bool            `json:"confirmed" doc:"as in /v1/status"`
+	Matches   []wire.Outcome `json:"matches"`
+	Confirmed bool           `json:"confirmed" doc:"as in /v1/status"`
 }
 
 func find(ctx context.Context, s *Server, in findIn) (findOut, error) {
@@ -93,8 +93,8 @@ func find(ctx context.Context, s *Server, in findIn) (findOut, error) {
 	if err != nil {
 		return findOut{}, err
 	}
-	found, err := triage.Find(ctx, s.Reader, st, in.ID)
-	return findOut{convert(found, forms.OutcomeOf), st.Confirmed}, err
+	found, err := ops.Find(ctx, s.Reader, st, in.ID)
+	return findOut{convert(found, wire.OutcomeOf), st.Confirmed}, err
 }
 
 type groupsIn struct {
@@ -103,10 +103,10 @@ type groupsIn struct {
 }
 
 type groupsOut struct {
-	Groups      []forms.Group `json:"groups" doc:"largest first"`
-	Total       int           `json:"total" doc:"the number of messages, including those in groups beyond the limit"`
-	TotalGroups int           `json:"total_groups"`
-	Confirmed   bool          `json:"confirmed" doc:"as in /v1/status"`
+	Groups      []wire.Group `json:"groups" doc:"largest first"`
+	Total       int          `json:"total" doc:"the number of messages, including those in groups beyond the limit"`
+	TotalGroups int          `json:"total_groups"`
+	Confirmed   bool         `json:"confirmed" doc:"as in /v1/status"`
 }
 
 func failedGroups(ctx context.Context, s *Server, in groupsIn) (groupsOut, error) {
@@ -114,10 +114,10 @@ func failedGroups(ctx context.Context, s *Server, in groupsIn) (groupsOut, error
 	if err != nil {
 		return groupsOut{}, err
 	}
-	groups, confirmed, err := triage.Groups(ctx, s.Reader, in.filter(queue.Failed))
+	groups, confirmed, err := ops.FailureGroups(ctx, s.Reader, in.filter(queue.Failed))
 	total := 0
 	for _, g := range groups {
 		total += g.Count
 	}
-	return groupsOut{convert(groups[:min(limit, len(groups))], forms.GroupOf), total, len(groups), confirmed}, err
+	return groupsOut{convert(groups[:min(limit, len(groups))], wire.GroupOf), total, len(groups), confirmed}, err
 }

@@ -12,9 +12,8 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
-	"example.com/holdfast/internal/monitor"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/web/internal/timeline"
+	"example.com/holdfast/web/internal/monitor"
 )
 
 const (
@@ -49,7 +48,7 @@ type Server struct {
 	end     context.CancelFunc
 	sampler sync.WaitGroup
 
-	history    map[string]*timeline.Ring // by range
+	history    map[string]*monitor.Timeline // by range
 	selections *lru.Cache[string, *selection]
 	claimTimes *lru.Cache[queue.Receipt, time.Time]
 
@@ -67,7 +66,7 @@ func New(store queue.Store, c Config) *Server {
 		now:     time.Now,
 		waits:   make(chan struct{}, c.MaxWaiters),
 		scrapes: make(chan struct{}, maxScrapes),
-		history: map[string]*timeline.Ring{"hour": {Step: sampleEvery}, "day": {Step: 2 * time.Minute}},
+		history: map[string]*monitor.Timeline{"hour": {Step: sampleEvery}, "day": {Step: 2 * time.Minute}},
 	}
 	s.ending, s.end = context.WithCancel(context.Background())
 	// lru.New fails only for a size below 1.

@@ -7,9 +7,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"example.com/holdfast/internal/backoff"
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -32,7 +31,7 @@ func (s *Server) apply(ctx context.Context, text string, change func(queue.Recei
 	if err != nil {
 		return queue.Applied{}, err
 	}
-	return uncertain.Apply(ctx, s.Store, change(r))
+	return ops.Apply(ctx, s.Store, change(r))
 }
 
 type ackIn struct {
@@ -63,11 +62,11 @@ type releaseOut struct {
 func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
 	s.stopTiming(in.Receipt, "release")
 	o := queue.ReleaseOptions{Unhandled: in.Unhandled}
-	if err := forms.SetDuration(&o.Delay, "delay_ms", in.DelayMS); err != nil {
+	if err := wire.SetDuration(&o.Delay, "delay_ms", in.DelayMS); err != nil {
 		return releaseOut{}, err
 	}
 	pause := queue.PauseOptions{Group: in.PauseGroup}
-	if err := forms.SetDuration(&pause.For, "pause_ms", in.PauseMS); err != nil {
+	if err := wire.SetDuration(&pause.For, "pause_ms", in.PauseMS); err != nil {
 		return releaseOut{}, err
 	}
 	if pause.Group != "" && pause.For == 0 {
@@ -81,7 +80,7 @@ func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
 	if pause.For != 0 {
 		changes = append(changes, queue.PauseChange{Queue: r.Queue, Options: pause})
 	}
-	done, err := uncertain.Apply(ctx, s.Store, changes...)
+	done, err := ops.Apply(ctx, s.Store, changes...)
 	return releaseOut{done.Returned.Cancelled, done.Returned.Expired}, err
 }
 
@@ -92,18 +91,18 @@ type retryIn struct {
 	Cause       string `json:"cause" lossy:"true" doc:"the error text; truncated to 1 KiB"`
 }
 
-func retry(ctx context.Context, s *Server, in retryIn) (out forms.Returned, err error) {
+func retry(ctx context.Context, s *Server, in retryIn) (out wire.Returned, err error) {
 	s.stopTiming(in.Receipt, "retry")
 	var delay time.Duration
 	if in.DelayMS != nil {
-		if err := forms.SetDuration(&delay, "delay_ms", *in.DelayMS); err != nil {
+		if err := wire.SetDuration(&delay, "delay_ms", *in.DelayMS); err != nil {
 			return out, err
 		}
 	}
 	var back queue.Returned
 	u, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) (err error) {
 		if in.DelayMS == nil {
-			delay = backoff.Default(ctx, s.Store, r)
+			delay = ops.DefaultRetryDelay(ctx, s.Store, r)
 		}
 		back, err = s.Store.Retry(ctx, r, queue.RetryOptions{Delay: delay, MaxFailures: in.MaxFailures, Cause: in.Cause})
 		return err
@@ -111,7 +110,7 @@ func retry(ctx context.Context, s *Server, in retryIn) (out forms.Returned, err 
 	if u != nil && len(u.Returned) > 0 {
 		back = u.Returned[0]
 	}
-	return forms.ReturnedOf(back), err
+	return wire.ReturnedOf(back), err
 }
 
 type extendIn struct {
@@ -133,7 +132,7 @@ func extend(ctx context.Context, s *Server, in extendIn) (out extendOut, err err
 	done, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change {
 		return queue.ExtendChange{Receipt: r, Lease: lease, Progress: in.Progress}
 	})
-	return extendOut{forms.OrNull(done.Deadline), done.Cancelling}, err
+	return extendOut{wire.OrNull(done.Deadline), done.Cancelling}, err
 }
 
 type checkpointIn struct {
@@ -178,7 +177,7 @@ type reapIn struct {
 }
 
 type reapOut struct {
-	Returned []forms.Returned `json:"returned" doc:"one element for each lease that ended"`
+	Returned []wire.Returned `json:"returned" doc:"one element for each lease that ended"`
 }
 
 func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
@@ -195,5 +194,5 @@ func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
 	if u != nil {
 		returned = u.Returned
 	}
-	return reapOut{convert(returned, forms.ReturnedOf)}, err
+	return reapOut{convert(returned, wire.ReturnedOf)}, err
 }

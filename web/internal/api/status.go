@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/filestore"
-	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/web/internal/timeline"
+	"example.com/holdfast/web/internal/monitor"
 )
 
 // maxOldest limits the queues per response that report their oldest message.
@@ -46,7 +46,7 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 	}
 	listed := 0
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
-		l := queueLine{Queue: forms.QueueOf(st.Queues[name], st.Confirmed)}
+		l := queueLine{Queue: wire.QueueOf(st.Queues[name], st.Confirmed)}
 		if in.Oldest && l.Unacked > 0 && listed < maxOldest {
 			listed++
 			p, err := s.Reader.List(ctx, name, queue.ListOptions{Limit: 1})
@@ -54,7 +54,7 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 				return out, err
 			}
 			if len(p.Entries) > 0 {
-				l.Oldest = forms.OrNull(p.Entries[0].EnqueuedAt)
+				l.Oldest = wire.OrNull(p.Entries[0].EnqueuedAt)
 			}
 		}
 		out.Queues[name] = l
@@ -79,7 +79,7 @@ type historyIn struct {
 	Range string `json:"range" enum:"HistoryRange" doc:"hour (the default) or day"`
 }
 
-func history(_ context.Context, s *Server, in historyIn) (out timeline.Series, err error) {
+func history(_ context.Context, s *Server, in historyIn) (out monitor.Series, err error) {
 	ring := s.history[cmp.Or(in.Range, "hour")]
 	if ring == nil {
 		return out, badf("range must be hour or day")

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/memory"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -204,7 +204,7 @@ func (s *fixture) before(state, body string) string {
 	if state == "" {
 		return body
 	}
-	must[forms.Enqueued](s.t, 200, second(s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)))
+	must[wire.Enqueued](s.t, 200, second(s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)))
 	if state == "pending" {
 		return body
 	}

@@ -10,13 +10,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/copycmd"
 	"example.com/holdfast/cmd/holdfast/internal/cli/deadletter"
 	"example.com/holdfast/cmd/holdfast/internal/cli/demo"
-	"example.com/holdfast/cmd/holdfast/internal/cli/doctorcmd"
+	"example.com/holdfast/cmd/holdfast/internal/cli/doctor"
 	"example.com/holdfast/cmd/holdfast/internal/cli/enqueue"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
-	"example.com/holdfast/cmd/holdfast/internal/cli/importv1"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
-	"example.com/holdfast/cmd/holdfast/internal/cli/outcome"
-	"example.com/holdfast/cmd/holdfast/internal/cli/queues"
 	"example.com/holdfast/cmd/holdfast/internal/cli/serve"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
@@ -39,11 +35,11 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 	}
 	group("Send and process messages",
 		enqueue.Command, work.Command, work.StepCommand, status.WaitCommand, enqueue.PeriodicCommand,
-		outcome.CancelCommand, outcome.RunNowCommand)
+		inspect.CancelCommand, inspect.RunNowCommand)
 	group("Inspect queues",
 		status.Command, status.HealthCommand, serve.Command, serve.LoginCommand, top.Command,
 		inspect.LsCommand, inspect.ShowCommand, inspect.PeekCommand, inspect.GroupsCommand,
-		outcome.Command, outcome.ChildrenCommand)
+		inspect.OutcomeCommand, inspect.ChildrenCommand)
 	group("Handle failures",
 		deadletter.FailedCommand, deadletter.ReprocessCommand)
 	group("Process messages by hand",
@@ -51,17 +47,17 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		consume.ReleaseCommand, consume.FailCommand, consume.ExtendCommand, consume.CheckpointCommand,
 		consume.ReapCommand)
 	group("Manage queues",
-		admin.SetCommand, queues.PauseCommand, queues.ResumeCommand, queues.ClearCommand,
-		outcome.ForgetCommand, queues.DeleteQueueCommand, queues.CursorCommand)
+		admin.SetCommand, admin.PauseCommand, admin.ResumeCommand, admin.ClearCommand,
+		inspect.ForgetCommand, admin.DeleteQueueCommand, admin.CursorCommand)
 	group("Manage stores",
-		admin.InitCommand, admin.VerifyCommand, copycmd.SalvageCommand, copycmd.Command, copycmd.BackupCommand,
-		copycmd.RestoreCommand, admin.CollectCommand, admin.RecoverCommand, doctorcmd.Command,
-		importv1.Command)
+		admin.InitCommand, admin.VerifyCommand, copycmd.SalvageCommand, copycmd.CopyCommand, copycmd.BackupCommand,
+		copycmd.RestoreCommand, admin.CollectCommand, admin.RecoverCommand, doctor.Command,
+		copycmd.ImportV1Command)
 	group("Other commands",
 		demo.Command, completionCommand, versionCommand, treeCommand, demo.WorkerCommand,
-		doctorcmd.WorkerCommand)
+		doctor.WorkerCommand)
 	for _, cmd := range allCommands(root) {
-		cmd.Flags().VisitAll(flagval.AcceptDays)
+		cmd.Flags().VisitAll(session.AcceptDays)
 	}
 }
 

@@ -5,5 +5,5 @@
 //
 // A command package exports constructors that take a [session.Session] and
 // return a cobra command. Any of them may import the shared packages session,
-// clierr, display, flagval and child. Only their tests import this package.
+// clierr and display. Only their tests import this package.
 package cli

@@ -13,4 +13,7 @@
 //
 // The package knows nothing about queues. It avoids os/exec, which makes system
 // calls that Android forbids. docs/guides/shell-workers.md lists the limits of each platform.
+//
+// [StartChild] runs the current program without a supervisor, for demo and
+// doctor, which suspend and kill their own workers.
 package supervise

@@ -12,11 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 // A fixture is a running script. The script can block on `read x <$GATE`.
 type fixture struct {

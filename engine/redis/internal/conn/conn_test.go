@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
 // counter adds ARGV[1] to a counter and returns the sum. For 0 it does not write.
 var counter = NewLibrary(counterSource)

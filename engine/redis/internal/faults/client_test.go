@@ -17,13 +17,13 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/redis"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
 
 func TestMain(m *testing.M) {
-	reexec.Main(m, map[string]func([]string) error{"client": runClient})
+	testrun.Main(m, map[string]func([]string) error{"client": runClient})
 }
 
 // runClient enqueues and works until its stdin is closed, and prints events.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/redis"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
@@ -22,7 +21,7 @@ type load struct {
 	ledger
 	t       *testing.T
 	store   *recorder
-	clients []*reexec.Process
+	clients []*testrun.Process
 	readers sync.WaitGroup
 }
 
@@ -57,9 +56,9 @@ func newLoad(t *testing.T, url string) *load {
 // addClient starts a client whose producers pause after every four messages.
 func (l *load) addClient(host *redistest.Host, url string, pause time.Duration) {
 	i := len(l.clients)
-	cmd := reexec.Command(l.t, "client", url, fmt.Sprint(i), pause.String())
+	cmd := testrun.RoleCommand(l.t, "client", url, fmt.Sprint(i), pause.String())
 	host.Enter(cmd)
-	p := reexec.StartCommand(l.t, cmd)
+	p := testrun.StartCommand(l.t, cmd)
 	l.clients = append(l.clients, p)
 	l.readers.Go(func() {
 		for p.Out.Scan() {

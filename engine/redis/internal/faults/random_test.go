@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"example.com/holdfast/engine/redis"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/enginetest"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/linearize"
 	"example.com/holdfast/internal/enginetest/redistest"
-	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
 )
 
@@ -35,9 +35,9 @@ func twoHandles(t *testing.T) enginetest.Open {
 }
 
 func twoHandlesOn(server *redistest.Server) enginetest.Open {
-	return func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store) {
+	return func(t *testing.T, fake *history.Clock, seed uint64) (a, b queue.Store) {
 		open := func() queue.Store {
-			s, err := redis.OpenOrCreate(testhook.WithClock(t.Context(), clock.Now), server.URL(fmt.Sprint(seed)), nil)
+			s, err := redis.OpenOrCreate(clock.WithWall(t.Context(), fake.Now), server.URL(fmt.Sprint(seed)), nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/engine/storeurl"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -160,7 +160,7 @@ func (d Driver) testRowsSurvive(t *testing.T, c command) {
 	for i := range 10 {
 		must(t, errOf(db.Exec("INSERT INTO orders VALUES (?)", i)))
 	}
-	if out, err := reexec.Command(t, "insert", path).Output(); string(out) != "12" {
+	if out, err := testrun.RoleCommand(t, "insert", path).Output(); string(out) != "12" {
 		t.Errorf("another process added a row to 11 and found %s, %v", out, err)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"example.com/holdfast/engine/sqlite"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
@@ -29,7 +28,7 @@ var (
 
 // Main is the TestMain of a package that uses d.
 func (d Driver) Main(m *testing.M) {
-	reexec.Main(m, map[string]func([]string) error{"work": d.work, "insert": d.insert})
+	testrun.Main(m, map[string]func([]string) error{"work": d.work, "insert": d.insert})
 }
 
 func (d Driver) source(path string) string { return "file:" + path + "?" + d.Parameters }

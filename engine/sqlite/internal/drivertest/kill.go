@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/sqlite"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
@@ -139,14 +138,14 @@ func (d Driver) Kill(t *testing.T, meddle func(path string) []string) {
 	}
 	// Each round ends with all processes dead, so the next has to recover the log.
 	for range rounds {
-		var processes [8]*reexec.Process
+		var processes [8]*testrun.Process
 		for i := range processes {
-			processes[i] = reexec.Start(t, "work", path)
+			processes[i] = testrun.StartRole(t, "work", path)
 		}
 		for range depth(4, 32) {
 			i := rng.IntN(len(processes))
 			confirmed = append(confirmed, processes[i].KillAtRandom(t, rng, 10, 100)...)
-			processes[i] = reexec.Start(t, "work", path)
+			processes[i] = testrun.StartRole(t, "work", path)
 			if meddle != nil {
 				confirmed = append(confirmed, meddle(path)...)
 			}
@@ -163,7 +162,7 @@ func (d Driver) Kill(t *testing.T, meddle func(path string) []string) {
 	must(t, db.Close())
 
 	// The audit notices the loss of the latest commits.
-	last := reexec.Start(t, "work", path).KillAtRandom(t, rng, 1, 1)
+	last := testrun.StartRole(t, "work", path).KillAtRandom(t, rng, 1, 1)
 	must(t, os.Remove(path+"-wal"))
 	db = d.openDB(t, path)
 	if s, err := sqlite.Open(ctx, db, &patient); err == nil {

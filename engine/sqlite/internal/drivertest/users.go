@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
@@ -84,7 +83,7 @@ func (d Driver) testOtherUsers(t *testing.T, c command) {
 
 func wantWritable(t *testing.T, path string) {
 	t.Helper()
-	if err := reexec.Command(t, "insert", path, strconv.Itoa(application)).Run(); err != nil {
+	if err := testrun.RoleCommand(t, "insert", path, strconv.Itoa(application)).Run(); err != nil {
 		t.Errorf("the application cannot write: %v", err)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 	"reflect"
 
-	"example.com/holdfast/engine/sqlite/internal/overlay"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
@@ -15,7 +14,7 @@ import (
 // a commit it may serve the next transaction, unless somebody else has
 // committed in between.
 type Tables struct {
-	overlay.Overlay
+	overlay
 	Header
 
 	conn     Conn
@@ -44,7 +43,7 @@ func (s Schema) Open(c Conn, cached *Tables) (*Tables, error) {
 	return t, nil
 }
 
-// source implements overlay.Source.
+// source implements overlaySource.
 type source struct {
 	conn   Conn
 	header *Header

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/holdfast/engine/sqlite/internal/overlay"
 	"example.com/holdfast/internal/core"
 )
 
@@ -66,7 +65,7 @@ func (t *Tables) newRow(n int) string {
 }
 
 // savePayloads inserts the new payloads and deletes those that lost their message.
-func (t *Tables) savePayloads(changes []overlay.Change) error {
+func (t *Tables) savePayloads(changes []overlayChange) error {
 	kept := map[int64]bool{}
 	for _, c := range changes {
 		for p := range payloadsOf(c.Key, c.New) {
@@ -111,7 +110,7 @@ func payloadsOf(key string, record any) iter.Seq[*core.Payload] {
 	}
 }
 
-func (t *Tables) saveRecord(c overlay.Change) error {
+func (t *Tables) saveRecord(c overlayChange) error {
 	r := rangeFrom(c.Key)
 	switch {
 	case c.Key == fenceKey:

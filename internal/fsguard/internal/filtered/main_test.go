@@ -6,18 +6,18 @@ import (
 	"os/exec"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
 // roles holds the entry points for child processes.
 var roles = map[string]func(args []string) error{}
 
-func TestMain(m *testing.M) { reexec.Main(m, roles) }
+func TestMain(m *testing.M) { testrun.Main(m, roles) }
 
 func child(t *testing.T, role string, args ...string) *exec.Cmd {
 	t.Helper()
-	cmd := reexec.Command(t, role, args...)
+	cmd := testrun.RoleCommand(t, role, args...)
 	cmd.Stderr = nil // let the caller capture it
 	// The race detector would sleep for a second at each exit.
 	cmd.Env = append(cmd.Env, "GORACE=atexit_sleep_ms=0")

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -51,13 +51,13 @@ func TestForbiddenCallsKill(t *testing.T) {
 			continue
 		}
 		err := child(t, "forbidden call", strings.Join(sandbox.Known(forbidden), ","), call).Run()
-		if got := reexec.KilledBy(err); got != syscall.SIGSYS {
+		if got := testrun.KilledBy(err); got != syscall.SIGSYS {
 			t.Errorf("%s: got %v (%v), want SIGSYS", call, got, err)
 		}
 	}
 	// Link is killed too.
 	err := child(t, "seccomp", "kill", strings.Join(sandbox.Known(forbidden), ","), "link", t.TempDir()).Run()
-	if got := reexec.KilledBy(err); got != syscall.SIGSYS {
+	if got := testrun.KilledBy(err); got != syscall.SIGSYS {
 		t.Errorf("Link: got %v (%v), want SIGSYS", got, err)
 	}
 	for _, call := range []string{"linkat", "symlinkat", "openat2", "fchmodat2", "clone3", "statx"} {

@@ -9,7 +9,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/storetest/scenario"
 )
@@ -34,7 +34,7 @@ func TestCrashExplorerDetectsFaults(t *testing.T) {
 		{inject.EarlyRename, "ack", `stop-.*image=.*Check: `},
 	} {
 		t.Run(string(c.fault), func(t *testing.T) {
-			reexec.MustFail(t, c.want, func() {
+			testrun.MustFail(t, c.want, func() {
 				explore.Explore(t, faultyScenario(t, c.scenario, c.fault), explore.Options{})
 			})
 		})
@@ -47,7 +47,7 @@ func TestErrorInjectionDetectsFaults(t *testing.T) {
 		inject.RetrySync:       `fail-at-\d+-EIO.*sync had failed`,
 	} {
 		t.Run(string(fault), func(t *testing.T) {
-			reexec.MustFail(t, want, func() {
+			testrun.MustFail(t, want, func() {
 				explore.ExploreErrors(t, faultyScenario(t, "fail", fault), explore.Options{
 					MaxImages: 2, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO},
 				})

@@ -17,7 +17,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/filestore"
@@ -27,7 +26,6 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/seam"
 	"example.com/holdfast/v2/internal/storetest"
-	"example.com/holdfast/v2/internal/storetest/modeltest"
 	"example.com/holdfast/v2/internal/storetest/scenario"
 )
 
@@ -112,7 +110,7 @@ func TestSyncErrorAfterRename(t *testing.T) {
 			return len(u.Enqueued) == 2 && u.Enqueued[1].ID == "m5"
 		}},
 		{history.Step{Op: "claim", N: 2}, func(u *queue.UncertainError) bool {
-			return len(u.Deliveries) == 2 && u.Deliveries[0].Receipt.ID == "m2" && string(u.Deliveries[1].Payload) == string(modeltest.PayloadOf("m3"))
+			return len(u.Deliveries) == 2 && u.Deliveries[0].Receipt.ID == "m2" && string(u.Deliveries[1].Payload) == string(storetest.PayloadOf("m3"))
 		}},
 		{history.Step{Op: "load", IDs: []string{"m1"}}, func(u *queue.UncertainError) bool {
 			return len(u.Deliveries) == 1 && u.Deliveries[0].Receipt.Attempt == 2
@@ -153,7 +151,7 @@ func TestSyncErrorAfterRename(t *testing.T) {
 			mustDo(t, err)
 			defer other.Close()
 			storetest.MustStop(t, other, lock, owner)
-			if lines, err := reexec.Start(t, "try", s.Dir()).Rest(); err != nil || len(lines) != 1 || lines[0] != "stale true" {
+			if lines, err := testrun.StartRole(t, "try", s.Dir()).Rest(); err != nil || len(lines) != 1 || lines[0] != "stale true" {
 				t.Errorf("another process: %q %v", lines, err)
 			}
 
@@ -161,7 +159,7 @@ func TestSyncErrorAfterRename(t *testing.T) {
 			if err != nil || !st.Confirmed || st.Revision != u.Revision+1 || lock.Record(t) != disk.BlankRecord {
 				t.Fatalf("this process's next call: %+v %v, record %q", st, err, lock.Record(t))
 			}
-			m, happened := modeltest.MatchModel(t, m, s, []string{"mail"}, &tt.op)
+			m, happened := storetest.MatchModel(t, m, s, []string{"mail"}, &tt.op)
 			if !happened {
 				t.Error("Resolve returned false although the rename succeeded")
 			}
@@ -171,7 +169,7 @@ func TestSyncErrorAfterRename(t *testing.T) {
 				}
 			}
 			do(tt.op) // a retry behaves as after a success
-			modeltest.MatchModel(t, m, other, []string{"mail"}, nil)
+			storetest.MatchModel(t, m, other, []string{"mail"}, nil)
 		})
 	}
 }
@@ -199,10 +197,10 @@ func TestSyncErrorThenKill(t *testing.T) {
 	for _, consent := range []string{holdfast.Stop, holdfast.AutoRecover} {
 		s, dir := storetest.New(t, &holdfast.Options{OnDeadOwner: consent})
 		ctx := t.Context()
-		p := reexec.Start(t, "die uncertain", dir)
+		p := testrun.StartRole(t, "die uncertain", dir)
 		lines, err := p.Rest()
 		u := &queue.UncertainError{}
-		if reexec.KilledBy(err) != unix.SIGKILL || len(lines) != 1 || json.Unmarshal([]byte(lines[0]), u) != nil {
+		if testrun.KilledBy(err) != unix.SIGKILL || len(lines) != 1 || json.Unmarshal([]byte(lines[0]), u) != nil {
 			t.Fatalf("%v %q", err, lines)
 		}
 		if consent == holdfast.Stop {

@@ -12,7 +12,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/mount"
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -97,7 +97,7 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 	mustDo(t, s.Pause(ctx, "mail", queue.PauseOptions{}), storetest.LeaveDeadOwner(dir))
 	exhaust()
 	for range 2 * disk.ReserveFiles {
-		if _, err := reexec.Start(t, "die at the rename of a recovery", dir).Rest(); reexec.KilledBy(err) != syscall.SIGKILL {
+		if _, err := testrun.StartRole(t, "die at the rename of a recovery", dir).Rest(); testrun.KilledBy(err) != syscall.SIGKILL {
 			t.Fatalf("recovery did not reach its rename: %v", err)
 		}
 	}

@@ -18,11 +18,10 @@ import (
 	_ "github.com/ncruces/go-sqlite3/driver"
 
 	"example.com/holdfast/engine/storeurl"
-	"example.com/holdfast/internal/bootclock"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/internal/filestore"
-	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -42,19 +41,19 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// clock replaces the wall clock and the boot clock of every engine.
-type clock struct{ core.Instant }
+// testClock replaces the wall clock and the boot clock of every engine.
+type testClock struct{ core.Instant }
 
 // newClock returns the time at which the tests open a golden store.
-func newClock() *clock {
-	return &clock{core.Instant{Wall: time.UnixMilli(1_767_323_045_678), BootID: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11", Boot: time.Hour}}
+func newClock() *testClock {
+	return &testClock{core.Instant{Wall: time.UnixMilli(1_767_323_045_678), BootID: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11", Boot: time.Hour}}
 }
 
-func (c *clock) Now() core.Instant { return c.Instant }
-func (c *clock) wall() time.Time   { return c.Wall }
-func (c *clock) set(to time.Time)  { c.advance(to.Sub(c.Wall)) }
+func (c *testClock) Now() core.Instant { return c.Instant }
+func (c *testClock) wall() time.Time   { return c.Wall }
+func (c *testClock) set(to time.Time)  { c.advance(to.Sub(c.Wall)) }
 
-func (c *clock) advance(d time.Duration) {
+func (c *testClock) advance(d time.Duration) {
 	c.Wall = c.Wall.Add(d)
 	c.Boot += d
 }
@@ -63,9 +62,9 @@ func (c *clock) advance(d time.Duration) {
 var smallSegments = index.Config{BufferBytes: 3000, MaxBufferBytes: 6000, BlockBytes: 2000, SegmentBytes: 8000, Fanout: 3, StepSegments: 2}
 
 // open opens or creates a store of any engine on a test clock.
-func open(t *testing.T, url string, c *clock) queue.Store {
-	ctx := testhook.WithClock(t.Context(), c.wall)
-	ctx = testhook.WithBootClock(ctx, func() bootclock.Reading { return bootclock.Reading(c.Instant) })
+func open(t *testing.T, url string, c *testClock) queue.Store {
+	ctx := clock.WithWall(t.Context(), c.wall)
+	ctx = clock.WithReader(ctx, func() clock.Reading { return clock.Reading(c.Instant) })
 	o := storetest.Options(seam.Options{Clock: c, Index: smallSegments})
 	holders := storetest.OwnHolders(&o)
 	s := must(storeurl.OpenOrCreate(ctx, url, &storeurl.Options{File: o}))
@@ -88,17 +87,17 @@ type engine struct {
 	name string
 
 	// create returns a new store, and a function that saves it.
-	create func(*testing.T, *clock) (s queue.Store, save func(dir string))
+	create func(*testing.T, *testClock) (s queue.Store, save func(dir string))
 
 	// open opens a copy of a saved store.
-	open func(t *testing.T, dir string, c *clock) queue.Store
+	open func(t *testing.T, dir string, c *testClock) queue.Store
 }
 
 var engines = []engine{{"file", createFile, openFile}, {"sqlite", createSQLite, openSQLite}, {"redis", createRedis, openRedis}}
 
 var importToken = storetest.NamedToken("import")
 
-func createFile(t *testing.T, c *clock) (queue.Store, func(string)) {
+func createFile(t *testing.T, c *testClock) (queue.Store, func(string)) {
 	s := open(t, filepath.Join(t.TempDir(), "store"), c).(*holdfast.Store)
 	ctx, file := t.Context(), filestore.Of(s)
 	return s, func(dir string) {
@@ -137,11 +136,11 @@ func dropGarbage(t *testing.T, s *holdfast.Store, namespace string) {
 	}
 }
 
-func openFile(t *testing.T, dir string, c *clock) queue.Store {
+func openFile(t *testing.T, dir string, c *testClock) queue.Store {
 	return open(t, storetest.CopyStore(t, filepath.Join(dir, "file")), c)
 }
 
-func createSQLite(t *testing.T, c *clock) (queue.Store, func(string)) {
+func createSQLite(t *testing.T, c *testClock) (queue.Store, func(string)) {
 	path := filepath.Join(t.TempDir(), "sqlite.db")
 	s := open(t, "sqlite:"+path, c)
 	return s, func(dir string) {
@@ -157,7 +156,7 @@ func copySQLite(t *testing.T, dir string) (path string) {
 	return path
 }
 
-func openSQLite(t *testing.T, dir string, c *clock) queue.Store {
+func openSQLite(t *testing.T, dir string, c *testClock) queue.Store {
 	return open(t, "sqlite:"+copySQLite(t, dir), c)
 }
 
@@ -172,7 +171,7 @@ func newRedis(t *testing.T) (server *redistest.Server, url, prefix string) {
 // arguments. Unlike an RDB file, that loads on every server.
 const redisLine = "%s %s %q %q\n"
 
-func createRedis(t *testing.T, c *clock) (queue.Store, func(string)) {
+func createRedis(t *testing.T, c *testClock) (queue.Store, func(string)) {
 	server, url, prefix := newRedis(t)
 	return open(t, url, c), func(dir string) {
 		var lines []string
@@ -189,7 +188,7 @@ func createRedis(t *testing.T, c *clock) (queue.Store, func(string)) {
 	}
 }
 
-func openRedis(t *testing.T, dir string, c *clock) queue.Store {
+func openRedis(t *testing.T, dir string, c *testClock) queue.Store {
 	server, url, prefix := newRedis(t)
 	commands := map[string][]string{} // by key
 	for line := range strings.Lines(string(must(os.ReadFile(filepath.Join(dir, "redis.txt"))))) {

@@ -19,7 +19,7 @@ type fixture struct {
 	queue.Store
 	t     *testing.T
 	ctx   context.Context
-	clock *clock
+	clock *testClock
 }
 
 var one = []byte("1")

@@ -79,7 +79,7 @@ func TestOpenImportResumes(t *testing.T) {
 }
 
 func TestBackups(t *testing.T) {
-	inMemory := engine{name: "memory", create: func(_ *testing.T, c *clock) (queue.Store, func(string)) {
+	inMemory := engine{name: "memory", create: func(_ *testing.T, c *testClock) (queue.Store, func(string)) {
 		return memory.New(&memory.Options{Now: c.wall}), nil
 	}}
 	for _, dir := range releases(t) {

@@ -12,7 +12,7 @@ import (
 )
 
 // keepWorking runs what the fixture has left unfinished.
-func keepWorking(t *testing.T, s queue.Store, c *clock) {
+func keepWorking(t *testing.T, s queue.Store, c *testClock) {
 	ctx := t.Context()
 	for name, key := range map[string]string{"mail": "live", "kept": "done"} {
 		if _, err := s.Enqueue(ctx, name, queue.Message{Unique: key, Payload: one}); !errors.Is(err, queue.ErrDuplicate) {

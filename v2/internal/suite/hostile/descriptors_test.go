@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -34,7 +34,7 @@ func TestDescriptorsRunOut(t *testing.T) {
 		t.Run(act.name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			lines, err := reexec.Start(t, "short of descriptors", act.name, dir).Rest()
+			lines, err := testrun.StartRole(t, "short of descriptors", act.name, dir).Rest()
 			if err != nil {
 				t.Fatalf("%v %q", err, lines)
 			}

@@ -24,7 +24,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -144,7 +143,7 @@ type chaos struct {
 }
 
 type chaosChild struct {
-	*reexec.Process
+	*testrun.Process
 	stopped bool
 	ready   chan struct{} // closed once it handles SIGTERM
 	ended   chan error
@@ -156,7 +155,7 @@ func (c *chaos) start() {
 	if c.rng.IntN(3) == 0 {
 		boot = "no boot"
 	}
-	p := &chaosChild{Process: reexec.Start(c.t, "chaos worker", c.dir, c.clock.file, boot, fmt.Sprint(c.rng.Uint64())), ready: make(chan struct{}), ended: make(chan error, 1)}
+	p := &chaosChild{Process: testrun.StartRole(c.t, "chaos worker", c.dir, c.clock.file, boot, fmt.Sprint(c.rng.Uint64())), ready: make(chan struct{}), ended: make(chan error, 1)}
 	go func() {
 		if p.Out.Scan() {
 			close(p.ready)
@@ -182,7 +181,7 @@ func (c *chaos) kill() {
 	p := c.alive[i]
 	c.alive = slices.Delete(c.alive, i, i+1)
 	p.signal(unix.SIGKILL)
-	if err := <-p.ended; reexec.KilledBy(err) != unix.SIGKILL {
+	if err := <-p.ended; testrun.KilledBy(err) != unix.SIGKILL {
 		c.t.Errorf("a worker exited unexpectedly: %v", err)
 	}
 	c.counts["killed"]++

@@ -8,13 +8,11 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/storetest"
-	"example.com/holdfast/v2/internal/storetest/modeltest"
 )
 
 // enqueueKillPoints exceeds the operations of an enqueue, so that some enqueues
@@ -36,16 +34,16 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 		id := fmt.Sprint("k", i)
 		step := history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}
 		when := []string{"before", "after"}[i%2]
-		p := reexec.Start(t, "die at", dir, when, fmt.Sprint(1+(i*7/2)%enqueueKillPoints), storetest.JSONOf(step))
+		p := testrun.StartRole(t, "die at", dir, when, fmt.Sprint(1+(i*7/2)%enqueueKillPoints), storetest.JSONOf(step))
 		lines, err := p.Rest()
 		switch {
 		case err == nil && len(lines) == 1:
-		case reexec.KilledBy(err) == syscall.SIGKILL && len(lines) == 0:
+		case testrun.KilledBy(err) == syscall.SIGKILL && len(lines) == 0:
 			died++
 		default:
 			t.Fatalf("enqueue %d: %v %q", i, err, lines)
 		}
-		if reexec.KilledBy(err) == syscall.SIGKILL {
+		if testrun.KilledBy(err) == syscall.SIGKILL {
 			recoverAfterKill(t, s, p.Cmd.Process.Pid)
 		}
 		_, shown := s.Show(t.Context(), "mail", id)
@@ -78,7 +76,7 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 	}
 	got := map[string]bool{}
 	for _, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: len(stored) + len(interrupted) + 1}) {
-		if got[d.Receipt.ID] = true; string(d.Payload) != string(modeltest.PayloadOf(d.Receipt.ID)) {
+		if got[d.Receipt.ID] = true; string(d.Payload) != string(storetest.PayloadOf(d.Receipt.ID)) {
 			t.Errorf("%s: %s", d.Receipt.ID, d.Payload)
 		}
 	}

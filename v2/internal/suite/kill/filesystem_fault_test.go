@@ -21,7 +21,6 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 	"example.com/holdfast/v2/internal/seam"
 	"example.com/holdfast/v2/internal/storetest"
-	"example.com/holdfast/v2/internal/storetest/modeltest"
 )
 
 // filesystemFault breaks a mounted filesystem.
@@ -260,7 +259,7 @@ func (c baseImage) pass(t *testing.T, base *history.Model, next history.Step, at
 	x := c.open(t)
 	e, injected := x.call(t, backingDeviceFull, next, at)
 	mustDo(t, x.d.RestoreBacking())
-	m, happened := modeltest.MatchModel(t, base.Clone(), x.Store, killQueues, &next)
+	m, happened := storetest.MatchModel(t, base.Clone(), x.Store, killQueues, &next)
 	if happened != (e.result == resultDone) {
 		t.Errorf("%s, committed: %v", e.result, happened)
 	}
@@ -369,7 +368,7 @@ func checkAfterFault(t *testing.T, m *history.Model, dir string, next history.St
 	s, exit := storetest.OpenAsProcess(t, dir)
 	defer exit()
 	r := recoverAfterCut(t, s)
-	m, happened := modeltest.MatchModel(t, m, s, killQueues, &next)
+	m, happened := storetest.MatchModel(t, m, s, killQueues, &next)
 	if e.result == resultDone && !happened || e.result == resultRefused && happened {
 		t.Errorf("%s, committed: %v", e.result, happened)
 	}

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/mount"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/v2/internal/storetest"
 )
@@ -46,7 +45,7 @@ func TestFilesystems(t *testing.T) {
 		m := mount.NewWorkspace(t).Mount(k)
 		t.Run("exercise API", func(t *testing.T) {
 			dir := filepath.Join(m.Dir, "life")
-			if lines, err := reexec.Start(t, "live on a filesystem", dir).Rest(); err != nil {
+			if lines, err := testrun.StartRole(t, "live on a filesystem", dir).Rest(); err != nil {
 				t.Fatalf("%v %q", err, lines)
 			}
 			storetest.MustVerify(t, dir)

@@ -19,7 +19,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/filestore"
@@ -30,11 +29,10 @@ import (
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/seam"
 	"example.com/holdfast/v2/internal/storetest"
-	"example.com/holdfast/v2/internal/storetest/modeltest"
 )
 
 func TestKillDetectsFaults(t *testing.T) {
-	reexec.MustFail(t, disk.StateFile, func() {
+	testrun.MustFail(t, disk.StateFile, func() {
 		t.Setenv(storetest.FaultEnv, string(inject.NonAtomicRename))
 		killAtEveryOperation(t, killCases[0], t.TempDir())
 	})
@@ -150,7 +148,7 @@ func TestKillAtRandom(t *testing.T) {
 			t.Fatal("the killed processes never compacted the index")
 		}
 		holder := fmt.Sprint("round", round)
-		p := reexec.Start(t, "work until killed", dir, strings.Join(names, ","), holder, fmt.Sprint(rng.Uint64()))
+		p := testrun.StartRole(t, "work until killed", dir, strings.Join(names, ","), holder, fmt.Sprint(rng.Uint64()))
 		lines := p.KillAtRandom(t, rng, 80, 1<<14)
 		if found, _ := recoverAfterKill(t, s, p.Cmd.Process.Pid); found {
 			stale++
@@ -162,7 +160,7 @@ func TestKillAtRandom(t *testing.T) {
 			if last != nil {
 				open++
 			}
-			m, happened := modeltest.MatchModel(t, m, s, trackMix(name, "").Queues, last)
+			m, happened := storetest.MatchModel(t, m, s, trackMix(name, "").Queues, last)
 			if happened {
 				applied++
 			}
@@ -222,7 +220,7 @@ func killAtEveryOperation(t *testing.T, tt killCase, parent string) {
 		happened := false
 		for k, died := 1, true; died; k++ {
 			storetest.CopyTo(t, template, dir)
-			p := reexec.Start(t, "die at", dir, when, fmt.Sprint(k), storetest.JSONOf(next))
+			p := testrun.StartRole(t, "die at", dir, when, fmt.Sprint(k), storetest.JSONOf(next))
 			died = diedAt(t, p, k)
 			now := checkAfterKill(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
 			if happened && !now {
@@ -243,14 +241,14 @@ func killAtEveryOperation(t *testing.T, tt killCase, parent string) {
 
 // diedAt waits for a child that was told to kill itself at operation k. It
 // returns false if the child finished first.
-func diedAt(t *testing.T, p *reexec.Process, k int) bool {
+func diedAt(t *testing.T, p *testrun.Process, k int) bool {
 	t.Helper()
 	const fewestOperations = 7 // of any call
 	lines, err := p.Rest()
 	if err == nil && len(lines) == 1 && k > fewestOperations {
 		return false
 	}
-	if reexec.KilledBy(err) != syscall.SIGKILL || len(lines) > 0 {
+	if testrun.KilledBy(err) != syscall.SIGKILL || len(lines) > 0 {
 		t.Fatalf("%q, to die at operation %d: %v, %q", p.Cmd.Args[1:], k, err, lines)
 	}
 	return true
@@ -340,7 +338,7 @@ func checkAfterKill(t testing.TB, m *history.Model, dir string, pid int, next hi
 		pid = 0 // the record names the earlier owner
 	}
 	_, r := recoverAfterKill(t, s, pid)
-	m, happened = modeltest.MatchModel(t, m, s, killQueues, &next)
+	m, happened = storetest.MatchModel(t, m, s, killQueues, &next)
 	enqueues := next.Op == history.Enqueue || next.Op == history.Update
 	if r.Orphans > 1 || r.Orphans == 1 && (!enqueues || happened) {
 		t.Errorf("%d orphans after %s", r.Orphans, next.Op)
@@ -357,7 +355,7 @@ func callAgain(t testing.TB, m *history.Model, s *holdfast.Store, next history.S
 	if want, ok := m.Apply(next, &a); !ok {
 		t.Errorf("the same call again: %s, want %s", storetest.JSONOf(a), storetest.JSONOf(want))
 	}
-	modeltest.MatchModel(t, m, s, killQueues, nil)
+	storetest.MatchModel(t, m, s, killQueues, nil)
 }
 
 // dieAt takes a directory, "before" or "after", an operation number and a step.

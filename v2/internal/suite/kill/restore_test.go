@@ -15,7 +15,6 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -65,14 +64,14 @@ func TestKilledRestore(t *testing.T) {
 	found := map[string]int{}
 	for n := 1; ; n += step {
 		dir := filepath.Join(t.TempDir(), "store")
-		lines, err := reexec.Start(t, "restore and die", copied, dir, fmt.Sprint(n)).Rest()
+		lines, err := testrun.StartRole(t, "restore and die", copied, dir, fmt.Sprint(n)).Rest()
 		if err == nil { // the restore needs fewer than n operations
 			if len(lines) != 1 || n < 20 {
 				t.Fatalf("%d operations, %q", n, lines)
 			}
 			break
 		}
-		if reexec.KilledBy(err) != syscall.SIGKILL || len(lines) > 0 {
+		if testrun.KilledBy(err) != syscall.SIGKILL || len(lines) > 0 {
 			t.Fatalf("operation %d: %v, %q", n, err, lines)
 		}
 		pending, err := countPending(t, dir)

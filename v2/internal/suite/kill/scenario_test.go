@@ -14,7 +14,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	holdfast "example.com/holdfast/v2"
@@ -204,7 +203,7 @@ func inReal(t *testing.T, c scenario.Scenario, dir string, fresh bool, work func
 // finished first.
 func diesIn(t *testing.T, what, dir string, k, step int) bool {
 	t.Helper()
-	return diedAt(t, reexec.Start(t, "die in", what, dir, strconv.Itoa(k), strconv.Itoa(step)), k)
+	return diedAt(t, testrun.StartRole(t, "die in", what, dir, strconv.Itoa(k), strconv.Itoa(step)), k)
 }
 
 // dieIn takes a scenario name (or create or resume), a directory, the operation

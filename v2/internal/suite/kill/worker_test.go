@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest/reexec"
-	"example.com/holdfast/internal/enginetest/workertest"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/seam"
@@ -87,7 +87,7 @@ func TestWorkerKilledAndRestarted(t *testing.T) {
 			s, dir := storetest.New(t, storetest.WithSeams(holdfast.Options{OnDeadOwner: holdfast.AutoRecover}, seam.Options{Clock: clock}))
 			mustEnqueue(t, s, "mail", smallStrings(0, 100)...)
 
-			first := reexec.Start(t, role, dir, clock.file, "hold")
+			first := testrun.StartRole(t, role, dir, clock.file, "hold")
 			var held []string
 			for range 4 {
 				held = append(held, strings.TrimPrefix(first.Line(t), "held "))
@@ -97,7 +97,7 @@ func TestWorkerKilledAndRestarted(t *testing.T) {
 				t.Fatalf("after the death: %+v", q)
 			}
 
-			second := reexec.Start(t, "killable worker", dir, clock.file, "work")
+			second := testrun.StartRole(t, "killable worker", dir, clock.file, "work")
 			acked := map[string]int{}
 			read := func(n int) {
 				for range n {
@@ -135,14 +135,14 @@ func crashingWorker(args []string) error {
 		return err
 	}
 	defer s.Close()
-	return workertest.RunCrashing(context.Background(), s, func() { os.Exit(0) })
+	return conformance.RunCrashingWorker(context.Background(), s, func() { os.Exit(0) })
 }
 
 func TestOnlyTheMessageThatExitsFails(t *testing.T) {
 	t.Parallel()
 	s, dir := storetest.New(t, &holdfast.Options{OnDeadOwner: holdfast.AutoRecover})
-	workertest.CheckCrashes(t, s, func() {
-		_, err := reexec.Start(t, "crashing worker", dir).Rest()
+	conformance.CheckWorkerCrashes(t, s, func() {
+		_, err := testrun.StartRole(t, "crashing worker", dir).Rest()
 		mustDo(t, err)
 	})
 }

@@ -13,7 +13,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/crashtest/interleave"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/filestore"
@@ -45,7 +44,7 @@ func collects(c *interClient) {
 }
 
 func TestInterleavingDetectsFaults(t *testing.T) {
-	reexec.MustFail(t, `interleaving no-lock: \d+:[ab]`, func() {
+	testrun.MustFail(t, `interleaving no-lock: \d+:[ab]`, func() {
 		c := interScenario{name: "no-lock", fault: inject.NoLock, setup: withA, programs: []func(*interClient){claimOnly, claimOnly}}
 		interleave.Interleave(t, c.interleaving(), interleave.Options{})
 	})

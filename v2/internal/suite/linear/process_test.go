@@ -15,7 +15,6 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/linearize"
@@ -61,7 +60,7 @@ func makeCalls(args []string) error {
 }
 
 type linProcess struct {
-	*reexec.Process
+	*testrun.Process
 	name string        // holder name
 	gone chan struct{} // closed when its output ends
 
@@ -70,7 +69,7 @@ type linProcess struct {
 }
 
 func startCalls(t testing.TB, dir, name string) *linProcess {
-	p := &linProcess{Process: reexec.Start(t, "make calls", dir), name: name, gone: make(chan struct{}), waiting: map[int]chan linCall{}}
+	p := &linProcess{Process: testrun.StartRole(t, "make calls", dir), name: name, gone: make(chan struct{}), waiting: map[int]chan linCall{}}
 	go func() {
 		defer close(p.gone)
 		for p.Out.Scan() {
@@ -126,7 +125,7 @@ func (p *linProcess) die() (history.Result, error) {
 		return history.Result{}, err
 	}
 	<-p.gone
-	if err := p.Cmd.Wait(); reexec.KilledBy(err) != syscall.SIGKILL {
+	if err := p.Cmd.Wait(); testrun.KilledBy(err) != syscall.SIGKILL {
 		return history.Result{}, fmt.Errorf("the child exited unexpectedly: %v", err)
 	}
 	return history.Result{}, nil

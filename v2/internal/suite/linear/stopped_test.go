@@ -9,13 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/seam"
 	"example.com/holdfast/v2/internal/storetest"
-	"example.com/holdfast/v2/internal/storetest/modeltest"
 )
 
 // linStop sends SIGSTOP and waits for the process to stop.
@@ -77,12 +75,12 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	late, err := holdfast.Open(t.Context(), dir, storetest.Options(seam.Options{Clock: linLater{seam.SystemClock{}, 2 * time.Hour}}))
 	mustDo(t, err)
 	defer late.Close()
-	if got, err := late.Reap(t.Context(), queue.ReapOptions{}); err != nil || len(got) != 1 || got[0].ID != "a" || got[0].Cause != diag.ByDeadline {
+	if got, err := late.Reap(t.Context(), queue.ReapOptions{}); err != nil || len(got) != 1 || got[0].ID != "a" || got[0].Cause != queue.ReapedByDeadline {
 		t.Fatalf("two hours later: %+v %v", got, err)
 	}
 	// The model has no clock, so record this as a reap by receipt.
 	if _, ok := m.Apply(history.Step{Op: history.Reap, Receipt: receipts[0]}, &history.Result{
-		Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: diag.ByOperator, Expiries: 1}},
+		Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ReapedByOperator, Expiries: 1}},
 	}); !ok {
 		t.Fatal("the model had not leased it")
 	}
@@ -96,7 +94,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	// An expired receipt stays valid until the next claim.
 	ours(history.Step{Op: history.Ack, Receipt: receipts[0]})
 	ours(history.Step{Op: history.Claim, Queue: "mail", N: 9})
-	modeltest.MatchModel(t, m, s, []string{"mail", "post"}, nil)
+	storetest.MatchModel(t, m, s, []string{"mail", "post"}, nil)
 }
 
 // linLater runs ahead of another clock.

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/v2/internal/storetest"
 )
 
@@ -32,9 +32,9 @@ func TestForbiddenCallsAreNotMade(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			sandbox.Need(t)
 			dir := filepath.Join(t.TempDir(), "store")
-			lines, err := reexec.Start(t, "exercise API", dir, strings.Join(sandbox.Known(calls), ",")).Rest()
+			lines, err := testrun.StartRole(t, "exercise API", dir, strings.Join(sandbox.Known(calls), ",")).Rest()
 			if err != nil || !slices.Equal(lines, []string{"done"}) {
-				t.Fatalf("under the filter: %v (signal %v) %q", err, reexec.KilledBy(err), lines)
+				t.Fatalf("under the filter: %v (signal %v) %q", err, testrun.KilledBy(err), lines)
 			}
 			storetest.MustVerify(t, dir)
 		})
@@ -45,8 +45,8 @@ func TestSeccompDetectsFaults(t *testing.T) {
 	sandbox.Need(t)
 	t.Setenv(storetest.FaultEnv, string(inject.RenameByLink))
 	dir := filepath.Join(t.TempDir(), "store")
-	_, err := reexec.Start(t, "exercise API", dir, strings.Join(sandbox.Known(sandbox.Links), ",")).Rest()
-	if reexec.KilledBy(err) != syscall.SIGSYS {
+	_, err := testrun.StartRole(t, "exercise API", dir, strings.Join(sandbox.Known(sandbox.Links), ",")).Rest()
+	if testrun.KilledBy(err) != syscall.SIGSYS {
 		t.Errorf("got %v, want SIGSYS", err)
 	}
 }

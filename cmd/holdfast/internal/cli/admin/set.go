@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/uncertain"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -87,7 +87,7 @@ is right now and was ahead when the store was created, use --accept-clock.`,
 						return err
 					}
 				}
-				if _, err := uncertain.Resolve(ctx, s, s.(session.FileStore).Set(ctx, set)); err != nil {
+				if _, err := ops.Resolve(ctx, s, s.(session.FileStore).Set(ctx, set)); err != nil {
 					return err
 				}
 				sess.RecordChange("set", "on_dead_owner="+string(set.OnDeadOwner))
@@ -103,7 +103,7 @@ is right now and was ahead when the store was created, use --accept-clock.`,
 
 func acceptClock(ctx context.Context, sess *session.Session) error {
 	return sess.WithChange(ctx, func(s session.Store) error {
-		if _, err := uncertain.Resolve(ctx, s, s.AcceptClock(ctx)); err != nil {
+		if _, err := ops.Resolve(ctx, s, s.AcceptClock(ctx)); err != nil {
 			return err
 		}
 		sess.RecordChange("accepted", "the clock")

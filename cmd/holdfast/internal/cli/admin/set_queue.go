@@ -12,12 +12,11 @@ import (
 	"time"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/internal/validate"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -49,13 +48,13 @@ func setQueue(ctx context.Context, sess *session.Session, name string, args []st
 			return err
 		}
 		if len(only) > 0 {
-			if _, err := uncertain.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...)); err != nil {
+			if _, err := ops.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...)); err != nil {
 				return err
 			}
 			ctx = context.WithoutCancel(ctx) // an interrupt must not leave it half done
 		}
 		if len(only) < len(args) {
-			if _, err := uncertain.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace)); err != nil {
+			if _, err := ops.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace)); err != nil {
 				return err
 			}
 		}
@@ -75,7 +74,7 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 		case "failed_namespace":
 			q.FailedNamespace = value
 		case "retention":
-			s.Retention, err = flagval.ParseDuration(value)
+			s.Retention, err = session.ParseDuration(value)
 		case "max_pending":
 			s.MaxPending, err = strconv.Atoi(value)
 		case "concurrency":
@@ -107,7 +106,7 @@ func parseRate(text string) (n int, per time.Duration, ok bool) {
 		period = "1" + period
 	}
 	n, countErr := strconv.Atoi(count)
-	per, periodErr := flagval.ParseDuration(period)
+	per, periodErr := session.ParseDuration(period)
 	return n, per, text == "0" || countErr == nil && periodErr == nil && n > 0 && per > 0
 }
 
@@ -125,8 +124,8 @@ func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus)
 		sess.PrintJSON(struct {
 			Queue string `json:"queue"`
 			Space string `json:"failed_namespace"`
-			forms.Settings
-		}{name, q.FailedNamespace, forms.SettingsOf(s)})
+			wire.Settings
+		}{name, q.FailedNamespace, wire.SettingsOf(s)})
 		return
 	}
 	sess.Printf("failed_namespace=%s\nretention=%s\nmax_pending=%d\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.MaxPending, s.Concurrency, rateText(s.Rate, s.Per))

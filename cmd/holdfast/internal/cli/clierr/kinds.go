@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/cmd/holdfast/internal/server"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/migrate"
@@ -43,7 +43,7 @@ const FallbackCommand = "holdfast status {store}"
 // IOKind is the default.
 var Kinds = []Kind{
 	{ErrUsage, "usage", ExitUsage, "{command} --help"},
-	{listen.ErrAddress, "address", ExitUsage, "{command} --help"},
+	{server.ErrAddress, "address", ExitUsage, "{command} --help"},
 	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} {store}"},
 	{ErrDemo, "demo", ExitOperator, "holdfast demo --keep"},
 	{ErrFaults, "faults", ExitOperator, ""},
@@ -67,7 +67,7 @@ var Kinds = []Kind{
 	{ErrExpired, "message_expired", ExitExpired, ""},
 	{ErrUnknown, "message_unknown", ExitUnknown, "holdfast set --queue {queue} {store}"},
 
-	// Import errors precede the errors they wrap. Package importv1 overrides most
+	// Import errors precede the errors they wrap. Package copycmd overrides most
 	// of these commands.
 	{migrate.ErrSourceNotStopped, "v1_not_stopped", ExitUsage, "{command} --help"},
 	{migrate.ErrLocked, "v1_locked", ExitOperator, "{command} --help"},

@@ -18,9 +18,9 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/cmd/holdfast/internal/listen"
-	"example.com/holdfast/internal/errcode"
+	"example.com/holdfast/cmd/holdfast/internal/server"
 	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
@@ -35,7 +35,7 @@ func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
 		exit int
 	}{
 		{Usagef("x"), "usage", 2},
-		{fmt.Errorf("x: %w", listen.ErrAddress), "address", 2},
+		{fmt.Errorf("x: %w", server.ErrAddress), "address", 2},
 		{Nothingf("x"), "nothing", 1},
 		{&queue.UpdateError{Err: queue.ErrFull}, "full", 5},
 		{&queue.BatchError{Refused: []queue.Refusal{{Err: queue.ErrDuplicate}}}, "duplicate", 5},
@@ -164,7 +164,7 @@ func TestReference(t *testing.T) {
 		}
 		if status != "" {
 			err := errorWith(code)
-			if gotCode, gotStatus := errcode.Of(err); gotCode != code || fmt.Sprint(gotStatus) != status {
+			if gotCode, gotStatus := wire.ErrorCode(err); gotCode != code || fmt.Sprint(gotStatus) != status {
 				t.Errorf("over HTTP, %v is %s with status %d; the row is %s", err, gotCode, gotStatus, m[0])
 			}
 		}

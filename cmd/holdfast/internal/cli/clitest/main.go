@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/crashtest/leak"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // Run is cli.Run. Main sets it, because importing cli here would be a cycle.
@@ -21,7 +21,7 @@ func Main(m *testing.M, main func([]string, io.Reader, io.Writer, io.Writer) int
 	Run = run
 	switch mode := os.Getenv(AsCommand); mode {
 	case "":
-		os.Exit(leak.Main(m))
+		os.Exit(testrun.CheckLeaks(m))
 	case Mute:
 		os.Exit(1)
 	default:

@@ -8,9 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
@@ -30,11 +29,11 @@ also available from "holdfast outcome".`,
   holdfast ack "$receipt" --result '{"pages":3}'`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "result"), validate.Result([]byte(result))); err != nil {
+			if err := cmp.Or(session.NotEmpty(cmd.Flags(), "result"), validate.Result([]byte(result))); err != nil {
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "acked", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				_, err := uncertain.Resolve(ctx, s, s.AckWithResult(ctx, r, []byte(result)))
+				_, err := ops.Resolve(ctx, s, s.AckWithResult(ctx, r, []byte(result)))
 				return func() { printSettled(sess, r, "acked", queue.Returned{}) }, err
 			})
 		},

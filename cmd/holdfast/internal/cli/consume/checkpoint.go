@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
@@ -31,7 +31,7 @@ A job uses either this command or "holdfast step". The second kind is refused.`,
 				return err
 			}
 			return eachReceipt(sess, cmd, args[:1], "saved", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				_, err := uncertain.Apply(ctx, s, queue.CheckpointChange{Receipt: r, Checkpoint: checkpoint})
+				_, err := ops.Apply(ctx, s, queue.CheckpointChange{Receipt: r, Checkpoint: checkpoint})
 				return func() {
 					if sess.JSON || r.String() != sess.Env("HOLDFAST_RECEIPT") { // stdout may be the message's result
 						printSettled(sess, r, "saved", queue.Returned{})

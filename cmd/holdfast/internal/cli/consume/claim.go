@@ -9,11 +9,10 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -38,7 +37,7 @@ fails and the exit code is 5; any printed receipts are still valid.`,
   holdfast claim mail --payload > payload.json 2> receipt.txt`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := flagval.ParseLease(lease)
+			d, err := session.ParseLease(lease)
 			switch {
 			case err != nil:
 				return err
@@ -53,7 +52,7 @@ fails and the exit code is 5; any printed receipts are still valid.`,
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
 				o := queue.ClaimOptions{Max: n, Lease: d, Label: label, WithoutHolder: true}
 				claimed, err := s.Claim(ctx, args[0], o)
-				u, err := uncertain.Resolve(ctx, s, err)
+				u, err := ops.Resolve(ctx, s, err)
 				if err != nil {
 					return err
 				}
@@ -102,7 +101,7 @@ func printDelivery(sess *session.Session, d queue.Delivery, payload bool) {
 		sess.Flush()
 		fmt.Fprintln(sess.Stderr, r)
 	case sess.JSON:
-		sess.PrintJSONPayload(forms.DeliveryOf(d), d.Payload)
+		sess.PrintJSONPayload(wire.DeliveryOf(d), d.Payload)
 	default:
 		sess.Printf("%s %s\n", r.Queue, r.ID)
 		sess.PrintField("receipt", "%s", r)

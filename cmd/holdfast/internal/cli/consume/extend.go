@@ -12,11 +12,10 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/validate"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -40,12 +39,12 @@ Exits with 7 if the message was cancelled. Stop working on it and release it.`,
 			if !cmd.Flags().Changed("lease") { // a shorter lease could expire between renewals
 				lease = cmp.Or(sess.Env("HOLDFAST_LEASE"), lease)
 			}
-			d, err := flagval.ParseLease(lease)
-			if err := cmp.Or(err, flagval.NotEmpty(cmd.Flags(), "progress"), validate.Progress([]byte(progress))); err != nil {
+			d, err := session.ParseLease(lease)
+			if err := cmp.Or(err, session.NotEmpty(cmd.Flags(), "progress"), validate.Progress([]byte(progress))); err != nil {
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "extended", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				out, err := uncertain.Apply(ctx, s, queue.ExtendChange{Receipt: r, Lease: d, Progress: []byte(progress)})
+				out, err := ops.Apply(ctx, s, queue.ExtendChange{Receipt: r, Lease: d, Progress: []byte(progress)})
 				return func() { printExtended(sess, r, out.Deadline, out.Cancelling) }, err
 			})
 		},
@@ -70,7 +69,7 @@ func printExtended(sess *session.Session, r queue.Receipt, deadline time.Time, c
 	sess.RecordChange("extended", r.Queue+" "+r.ID)
 	switch {
 	case sess.JSON:
-		sess.PrintJSON(extendedLine{r.String(), r.Queue, r.ID, "extended", forms.OrNull(deadline), cancelling})
+		sess.PrintJSON(extendedLine{r.String(), r.Queue, r.ID, "extended", wire.OrNull(deadline), cancelling})
 	case r.String() == sess.Env("HOLDFAST_RECEIPT"): // stdout may be the message's result
 	case deadline.IsZero():
 		sess.Printf("extended %s %s, no deadline\n", r.Queue, r.ID)

@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -44,7 +44,7 @@ choose another with --as.`,
 			}
 			return eachReceipt(sess, cmd, args, "failed", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 				name, err := s.Fail(ctx, r, queue.FailOptions{Cause: cause, As: as})
-				u, err := uncertain.Resolve(ctx, s, err)
+				u, err := ops.Resolve(ctx, s, err)
 				if u != nil {
 					name = u.Failed
 				}

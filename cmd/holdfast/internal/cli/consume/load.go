@@ -8,11 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -31,7 +30,7 @@ made with --lease none. The old receipt then stops working.`,
 		Example: `  holdfast load mail welcome-42 --lease 10m`,
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := flagval.ParseLease(lease)
+			d, err := session.ParseLease(lease)
 			if err != nil {
 				return err
 			}
@@ -46,7 +45,7 @@ made with --lease none. The old receipt then stops working.`,
 				o := queue.LoadOptions{Lease: d, Label: label, WithoutHolder: true}
 				return inspect.WithID(ctx, sess, s, inspect.ForWrite, args[0], args[1], func(id string) error {
 					loaded, err := s.Load(ctx, args[0], id, o)
-					u, err := uncertain.Resolve(ctx, s, err)
+					u, err := ops.Resolve(ctx, s, err)
 					if err != nil {
 						if errors.Is(err, queue.ErrDamaged) {
 							err = clierr.With(err, clierr.Details{Namespace: inspect.NamespaceOf(ctx, s, args[0])})

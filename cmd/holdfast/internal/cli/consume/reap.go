@@ -11,9 +11,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -67,7 +66,7 @@ keys. Exits with 1 if there was no lease to end.`,
 func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions) error {
 	return sess.WithChange(ctx, func(s session.Store) error {
 		reaped, err := s.Reap(ctx, o)
-		u, err := uncertain.Resolve(ctx, s, err)
+		u, err := ops.Resolve(ctx, s, err)
 		if err != nil {
 			return err
 		}
@@ -97,7 +96,7 @@ func reapNamed(sess *session.Session, cmd *cobra.Command, given []string, o queu
 		o := o
 		o.Receipt = &r
 		reaped, err := s.Reap(ctx, o)
-		u, err := uncertain.Resolve(ctx, s, err)
+		u, err := ops.Resolve(ctx, s, err)
 		if u != nil {
 			reaped = u.Returned
 		}
@@ -132,5 +131,5 @@ func printReaped(sess *session.Session, r queue.Returned, receipt string) {
 		sess.PrintJSON(reapedLine{receipt, r.Queue, r.ID, result, string(r.Cause), r.Attempt, r.Expiries, r.FailedName})
 		return
 	}
-	sess.Printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, diag.DescribeReap(r.Cause), r.Attempt, display.Plural(int64(r.Expiries), "time"))
+	sess.Printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, r.Cause.Describe(), r.Attempt, display.Plural(int64(r.Expiries), "time"))
 }

@@ -8,9 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
@@ -33,13 +32,13 @@ names. Use it when a service asks you to stop calling it for a while.`,
   holdfast release "$receipt" --pause 60s --group acme`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := flagval.ParseDelay(delay)
+			d, err := session.ParseDelay(delay)
 			if err != nil {
 				return err
 			}
 			switch {
 			case cmd.Flags().Changed("pause"):
-				pause.For, err = flagval.ParseLength("--pause", length)
+				pause.For, err = session.ParseLength("--pause", length)
 			case pause.Group != "":
 				err = clierr.Usagef("--group requires --pause")
 			}
@@ -51,7 +50,7 @@ names. Use it when a service asks you to stop calling it for a while.`,
 				if pause.For != 0 {
 					changes = append(changes, queue.PauseChange{Queue: r.Queue, Options: pause})
 				}
-				out, err := uncertain.Apply(ctx, s, changes...)
+				out, err := ops.Apply(ctx, s, changes...)
 				return func() { printSettled(sess, r, "released", out.Returned) }, err
 			})
 		},

@@ -8,11 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/backoff"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -36,7 +34,7 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 			explicit := cmd.Flags().Changed("delay")
 			if explicit {
 				var err error
-				o.Delay, err = flagval.ParseDelay(delay)
+				o.Delay, err = session.ParseDelay(delay)
 				if err != nil {
 					return err
 				}
@@ -47,10 +45,10 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 			return eachReceipt(sess, cmd, args, "retried", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 				o := o
 				if !explicit {
-					o.Delay = backoff.Default(ctx, s, r)
+					o.Delay = ops.DefaultRetryDelay(ctx, s, r)
 				}
 				returned, err := s.Retry(ctx, r, o)
-				u, err := uncertain.Resolve(ctx, s, err)
+				u, err := ops.Resolve(ctx, s, err)
 				if u != nil && len(u.Returned) > 0 {
 					returned = u.Returned[0]
 				}

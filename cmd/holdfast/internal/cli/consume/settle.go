@@ -12,7 +12,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -47,7 +47,7 @@ func printSettled(sess *session.Session, r queue.Receipt, usual string, out queu
 	sess.RecordChange(result, r.Queue+" "+r.ID)
 	switch {
 	case sess.JSON:
-		sess.PrintJSON(SettledLine{r.String(), r.Queue, r.ID, result, failedName, forms.OrNull(notBefore)})
+		sess.PrintJSON(SettledLine{r.String(), r.Queue, r.ID, result, failedName, wire.OrNull(notBefore)})
 	case failedName != "" && failedName != r.ID:
 		sess.Printf("%s %s %s as %s\n", result, r.Queue, r.ID, failedName)
 	case !notBefore.IsZero():

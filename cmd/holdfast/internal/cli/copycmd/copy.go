@@ -1,7 +1,5 @@
 //go:build unix
 
-// Package copycmd implements the copy, backup, restore and salvage commands on top
-// of package transfer.
 package copycmd
 
 import (
@@ -34,8 +32,8 @@ type command struct {
 	printed time.Time
 }
 
-// Command returns the copy command.
-func Command(sess *session.Session) *cobra.Command {
+// CopyCommand returns the copy command.
+func CopyCommand(sess *session.Session) *cobra.Command {
 	c := &command{Session: sess}
 	var from, to string
 	cmd := &cobra.Command{

@@ -15,7 +15,6 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/backupstream"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
 )
@@ -57,8 +56,8 @@ or processing at the time are delivered again, and old receipts do not work.`,
 func restore(ctx context.Context, sess *session.Session, from io.Reader, o transfer.Options) error {
 	// Create no store for something that is not a backup at all.
 	var begin bytes.Buffer
-	if _, err := backupstream.NewReader(io.TeeReader(from, &begin)); err != nil {
-		return &transfer.SourceError{Err: err}
+	if err := transfer.CheckBackupHeader(io.TeeReader(from, &begin)); err != nil {
+		return err
 	}
 	target, err := openOrCreate(transfer.ForRestore(ctx), sess)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 )
 
@@ -30,12 +30,12 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 }
 
 // filter validates the flags and the optional queue operand.
-func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out triage.Filter, err error) {
+func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out ops.Filter, err error) {
 	// An unset shell variable must not widen the selection.
-	if err := flagval.NotEmpty(cmd.Flags(), "match", "error-group", "queue"); err != nil {
+	if err := session.NotEmpty(cmd.Flags(), "match", "error-group", "queue"); err != nil {
 		return out, err
 	}
-	out = triage.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, ErrorGroup: f.errorGroup}
+	out = ops.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, ErrorGroup: f.errorGroup}
 	if err := f.selected.Apply(cmd, &out); err != nil {
 		return out, err
 	}

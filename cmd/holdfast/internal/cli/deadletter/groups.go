@@ -14,8 +14,8 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/wire"
 )
 
 func failedGroupsCommand(sess *session.Session) *cobra.Command {
@@ -39,7 +39,7 @@ failed purge. To count only the failures of one tenant, use --group.`,
 			}
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {
-				groups, confirmed, err := triage.Groups(ctx, s, filter)
+				groups, confirmed, err := ops.FailureGroups(ctx, s, filter)
 				if err != nil {
 					return err
 				}
@@ -59,15 +59,15 @@ failed purge. To count only the failures of one tenant, use --group.`,
 	return cmd
 }
 
-func printGroups(sess *session.Session, groups []*triage.Group, confirmed bool) {
+func printGroups(sess *session.Session, groups []*ops.FailureGroup, confirmed bool) {
 	t := tabwriter.NewWriter(sess.Out, 0, 8, 2, ' ', 0)
 	defer t.Flush()
 	for i, g := range groups {
 		if sess.JSON {
 			sess.PrintJSON(struct {
-				forms.Group
+				wire.Group
 				Confirmed bool `json:"confirmed"`
-			}{forms.GroupOf(g), confirmed})
+			}{wire.GroupOf(g), confirmed})
 			continue
 		}
 		if i == 0 {

@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
@@ -25,7 +25,7 @@ matches.`
 
 // ReprocessCommand returns the reprocess command.
 func ReprocessCommand(sess *session.Session) *cobra.Command {
-	b := &bulk{sess: sess, action: triage.Reprocess, verb: "reprocessed", format: "reprocessed %s: %s %s is pending\n"}
+	b := &bulk{sess: sess, action: ops.Reprocess, verb: "reprocessed", format: "reprocessed %s: %s %s is pending\n"}
 	cmd := b.command(&cobra.Command{
 		Use:   "reprocess [QUEUE] {ID... | --match TEXT | --error-group ID | --all}",
 		Short: "Return failed messages to their queues",
@@ -51,7 +51,7 @@ and --all skip the messages that "holdfast salvage" has marked as doubtful.
 
 func failedPurgeCommand(sess *session.Session) *cobra.Command {
 	var yes bool
-	b := &bulk{sess: sess, action: triage.Purge, verb: "purged", format: "purged %[1]s\n"}
+	b := &bulk{sess: sess, action: ops.Purge, verb: "purged", format: "purged %[1]s\n"}
 	b.confirm = func(n int) bool {
 		return yes || !sess.IsTerminal(sess.In) || sess.Confirm("permanently delete "+display.Plural(int64(n), "failed message")+"?")
 	}
@@ -72,7 +72,7 @@ confirmation. Messages that fail after the question are kept.
 // bulk is a command that applies an action to failed messages.
 type bulk struct {
 	sess    *session.Session
-	action  triage.Action
+	action  ops.Action
 	verb    string           // in the past tense
 	format  string           // of a result, given the failed name, queue and ID
 	confirm func(n int) bool // approves a selection by filter; may be nil
@@ -107,7 +107,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 			if named {
 				return b.applyNamed(ctx, s, args)
 			}
-			targets, err := triage.Select(ctx, s, filter)
+			targets, err := ops.Select(ctx, s, filter)
 			switch {
 			case err != nil:
 				return err
@@ -146,7 +146,7 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 			entries = append(entries, e)
 		}
 	}
-	targets := triage.Targets(entries)
+	targets := ops.Targets(entries)
 	for i := range targets {
 		targets[i].WithoutChildren = b.withoutChildren
 		targets[i].AcceptDoubtful = true
@@ -154,7 +154,7 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 	return b.apply(ctx, s, targets)
 }
 
-func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Target) (err error) {
+func (b *bulk) apply(ctx context.Context, s session.Store, targets []ops.Target) (err error) {
 	for i := range targets {
 		targets[i].FromStart = b.fromStart
 	}
@@ -164,7 +164,7 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Targ
 	doubtful := 0
 	total := len(targets)
 	for len(targets) > 0 && err == nil {
-		targets, err = b.action.Step(ctx, s, targets, func(t triage.Target, refusal error) {
+		targets, err = b.action.Step(ctx, s, targets, func(t ops.Target, refusal error) {
 			switch {
 			case errors.Is(refusal, queue.ErrNotFailed):
 				gone++
@@ -196,7 +196,7 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Targ
 	return err
 }
 
-func (b *bulk) print(t triage.Target) {
+func (b *bulk) print(t ops.Target) {
 	b.sess.RecordChange(b.verb, t.FailedName)
 	if !b.sess.JSON {
 		b.sess.Printf(b.format, t.FailedName, t.Queue, t.ID)

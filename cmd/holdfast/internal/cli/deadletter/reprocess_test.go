@@ -16,7 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
 	"example.com/holdfast/engine/storeurl"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
 )
 
 // failAll creates failed messages from triples of queue, ID and cause.
@@ -192,9 +192,9 @@ func TestLostRaceIsReportedOnce(t *testing.T) {
 	s := clitest.NewStore(t)
 	failAll(s, [3]string{"chat", "m1", "x"}, [3]string{"chat", "m2", "x"}, [3]string{"chat", "m3", "x"})
 	var out, stderr strings.Builder
-	b := &bulk{sess: session.New(nil, &out, &stderr), action: triage.Purge, format: "%[1]s"}
+	b := &bulk{sess: session.New(nil, &out, &stderr), action: ops.Purge, format: "%[1]s"}
 	err := session.Use(t.Context(), storeurl.Open, s.Dir, nil, func(store session.Store) error {
-		targets, err := triage.Select(t.Context(), store, triage.Filter{})
+		targets, err := ops.Select(t.Context(), store, ops.Filter{})
 		if err != nil {
 			return err
 		}

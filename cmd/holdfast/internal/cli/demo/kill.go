@@ -14,17 +14,18 @@ import (
 	"path/filepath"
 	"time"
 
-	"example.com/holdfast/cmd/holdfast/internal/cli/child"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/supervise"
+	"example.com/holdfast/internal/clock"
 )
 
 // stallAt is the message at which workers A and B stop making progress.
 const stallAt = 15
 
 // start runs this program as a worker and records its output in the ledger.
-func (d *demo) start(label string, stalled chan<- struct{}, args ...string) (*child.Process, error) {
+func (d *demo) start(label string, stalled chan<- struct{}, args ...string) (*supervise.Child, error) {
 	args = append([]string{"demo-worker", "--dir", d.sess.Dir, "--label", label}, args...)
-	return child.Start(args, func(text string) {
+	return supervise.StartChild(args, func(text string) {
 		if d.ledger.record(label, text) && stalled != nil {
 			close(stalled)
 		}
@@ -32,7 +33,7 @@ func (d *demo) start(label string, stalled chan<- struct{}, args ...string) (*ch
 }
 
 // startAndStall starts a worker and waits until it reaches message stallAt.
-func (d *demo) startAndStall(ctx context.Context, label string, args ...string) (*child.Process, error) {
+func (d *demo) startAndStall(ctx context.Context, label string, args ...string) (*supervise.Child, error) {
 	stalled := make(chan struct{})
 	p, err := d.start(label, stalled, append(args, "--stall-at", fmt.Sprint(stallAt))...)
 	if err != nil {
@@ -81,7 +82,7 @@ func (d *demo) killInCommit(ctx context.Context) error {
 	}
 	defer p.Kill()
 	for caught := false; !caught; d.result.Probes++ {
-		if err := errors.Join(p.Resume(), child.Sleep(ctx, rand.N(4*time.Millisecond))); err != nil {
+		if err := errors.Join(p.Resume(), clock.Sleep(ctx, rand.N(4*time.Millisecond))); err != nil {
 			return err
 		}
 		if stopped, err := p.Stop(); !stopped {

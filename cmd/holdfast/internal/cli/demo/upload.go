@@ -9,9 +9,10 @@ import (
 	"log/slog"
 	"math/rand/v2"
 
-	"example.com/holdfast/cmd/holdfast/internal/cli/child"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/cmd/holdfast/internal/supervise"
+	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/worker"
@@ -82,7 +83,7 @@ func (u *upload) work(ctx context.Context, dir string, stallAt int) error {
 	lines := 0
 	killAfter := 2 + rand.N(2)
 	due := make(chan struct{})
-	p, err := child.Start([]string{"demo-worker", "--dir", dir, "--upload", "--stall-at", fmt.Sprint(stallAt)}, func(line string) {
+	p, err := supervise.StartChild([]string{"demo-worker", "--dir", dir, "--upload", "--stall-at", fmt.Sprint(stallAt)}, func(line string) {
 		var chunk int
 		if _, err := fmt.Sscanf(line, "sent %d", &chunk); err != nil {
 			other = append(other, line)
@@ -103,7 +104,7 @@ func (u *upload) work(ctx context.Context, dir string, stallAt int) error {
 	defer p.Kill()
 	select {
 	case <-due:
-		return errors.Join(child.Sleep(ctx, rand.N(demoWork)), p.Kill())
+		return errors.Join(clock.Sleep(ctx, rand.N(demoWork)), p.Kill())
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-p.Done:

@@ -10,19 +10,19 @@ import (
 	"strconv"
 	"strings"
 
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
 // EntryLine is the JSON form of an entry, without its payload.
 type EntryLine struct {
-	forms.Entry
+	wire.Entry
 	Confirmed bool `json:"confirmed"`
 }
 
 // EntryLineOf converts an entry to its JSON form.
 func EntryLineOf(e queue.Entry, confirmed bool) EntryLine {
-	return EntryLine{forms.EntryOf(e), confirmed}
+	return EntryLine{wire.EntryOf(e), confirmed}
 }
 
 // AttemptsText formats a message's attempts, uncounted attempts and lease
@@ -116,7 +116,7 @@ func OptionalFields(e queue.Entry) [][2]string {
 const shownSteps = 10
 
 func checkpointFields(checkpoint []byte) (fields [][2]string) {
-	steps := forms.StepsOf(checkpoint)
+	steps := wire.StepsOf(checkpoint)
 	if steps == nil {
 		return [][2]string{{"checkpoint", string(AppendCompact(nil, checkpoint))}}
 	}

@@ -9,28 +9,28 @@ import (
 	"time"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
 // formOf converts the flags to the defaults of a JSON message. It leaves out
 // UniqueFor, which is valid only for messages with a unique key.
-func formOf(m queue.Message) forms.Message {
+func formOf(m queue.Message) wire.Message {
 	millis := func(d time.Duration) int64 { return (d + time.Millisecond - 1).Milliseconds() }
-	return forms.Message{
-		Template: forms.Template{
+	return wire.Message{
+		Template: wire.Template{
 			ID: m.ID, Key: m.Key, Priority: m.Priority, RetentionMS: millis(m.Retention), Kind: m.Kind, Headers: maps.Clone(m.Headers),
 			Group: m.Group, TTLMS: millis(m.TTL),
 		},
-		NotBefore: forms.OrNull(m.NotBefore), DelayMS: millis(m.Delay), IfExists: m.IfExists.String(), Unique: m.Unique,
-		NotAfter: forms.OrNull(m.NotAfter),
+		NotBefore: wire.OrNull(m.NotBefore), DelayMS: millis(m.Delay), IfExists: m.IfExists.String(), Unique: m.Unique,
+		NotAfter: wire.OrNull(m.NotAfter),
 	}
 }
 
 // decodeMessage decodes one line of --envelope.
 func decodeMessage(text []byte, defaults queue.Message) (queue.Message, error) {
 	form := formOf(defaults)
-	if err := forms.Decode(text, &form); err != nil {
+	if err := wire.Decode(text, &form); err != nil {
 		return queue.Message{}, err
 	}
 	m, err := form.Value()
@@ -42,8 +42,8 @@ func decodeMessage(text []byte, defaults queue.Message) (queue.Message, error) {
 
 // decodeFlow decodes the input of --flow. The defaults apply to the root.
 func decodeFlow(text []byte, name string, defaults queue.Message) (queue.Flow, error) {
-	form := forms.Flow{Queue: name, Message: formOf(defaults)}
-	if err := forms.Decode(text, &form); err != nil {
+	form := wire.Flow{Queue: name, Message: formOf(defaults)}
+	if err := wire.Decode(text, &form); err != nil {
 		return queue.Flow{}, err
 	}
 	if form.Queue != name {
@@ -60,6 +60,6 @@ func nameJSONField(err error) error {
 	if !ok {
 		return err
 	}
-	text, field := forms.Reword(err)
+	text, field := wire.Reword(err)
 	return clierr.Wrapf(&queue.FieldError{Field: field, Reason: bad.Reason, Err: bad.Err}, "%s", text)
 }

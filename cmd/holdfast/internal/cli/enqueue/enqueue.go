@@ -13,13 +13,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
-	"example.com/holdfast/cmd/holdfast/internal/cli/outcome"
+	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/internal/validate"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -97,7 +96,7 @@ func (f *enqueueFlags) check(flags *pflag.FlagSet, args []string) error {
 
 // enqueueOne enqueues a message or a flow.
 func enqueueOne(ctx context.Context, sess *session.Session, args []string, f enqueueFlags) error {
-	within, err := flagval.ParseTimeout(f.timeout)
+	within, err := session.ParseTimeout(f.timeout)
 	if err != nil {
 		return err
 	}
@@ -148,7 +147,7 @@ func commit(ctx context.Context, s session.Store, root queue.Flow, f enqueueFlag
 		done = make([]queue.Enqueued, 1)
 		done[0], err = s.Enqueue(ctx, root.Queue, root.Message)
 	}
-	u, err := uncertain.Resolve(ctx, s, err)
+	u, err := ops.Resolve(ctx, s, err)
 	if u != nil {
 		done = u.Enqueued
 	}
@@ -159,7 +158,7 @@ func commit(ctx context.Context, s session.Store, root queue.Flow, f enqueueFlag
 // accepted, so that the user does not enqueue it again.
 func await(ctx context.Context, sess *session.Session, e queue.Enqueued, within time.Duration) error {
 	sess.RecordChange("accepted", e.Queue+" "+e.ID)
-	q := outcome.Query{Ref: e.Ref(), ResultOnly: true}
+	q := inspect.OutcomeQuery{Ref: e.Ref(), ResultOnly: true}
 	err := q.Wait(ctx, sess, within)
 	if err == nil || clierr.DetailsOf(err).ID != "" {
 		return err
@@ -169,7 +168,7 @@ func await(ctx context.Context, sess *session.Session, e queue.Enqueued, within 
 
 // EnqueuedLine is the JSON output of enqueue.
 type EnqueuedLine struct {
-	forms.Enqueued
+	wire.Enqueued
 	Line int `json:"line,omitempty"` // NDJSON line number, from 1
 }
 
@@ -177,7 +176,7 @@ func printEnqueued(sess *session.Session, e queue.Enqueued, line int) {
 	sess.RecordChange("accepted", e.Queue+" "+e.ID)
 	switch {
 	case sess.JSON:
-		sess.PrintJSON(EnqueuedLine{forms.Enqueued(e), line})
+		sess.PrintJSON(EnqueuedLine{wire.Enqueued(e), line})
 	case e.Kept:
 		sess.Printf("kept %s %s (already enqueued)\n", e.Queue, e.ID)
 	default:

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
 )
 
@@ -47,7 +47,7 @@ func (f *messageFlags) addAll(flags *pflag.FlagSet) {
 
 // parse completes f.Message, except for its payload. It does not call Check.
 func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
-	if err := flagval.NotEmpty(flags, "id", "key", "group", "kind", "unique", "if-exists"); err != nil {
+	if err := session.NotEmpty(flags, "id", "key", "group", "kind", "unique", "if-exists"); err != nil {
 		return err
 	}
 	f.IfExists, err = queue.ParseIfExists(cmp.Or(f.ifExists, "refuse"))
@@ -71,7 +71,7 @@ func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
 		f.UniqueFor = queue.UniqueWhileLive
 	}
 	if flags.Changed("ttl") {
-		f.TTL, err = flagval.ParseLength("--ttl", f.ttl)
+		f.TTL, err = session.ParseLength("--ttl", f.ttl)
 		if err != nil {
 			return err
 		}
@@ -86,7 +86,7 @@ func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
 	case set("delay") && set("at"):
 		return clierr.Usagef("give --delay or --at, not both")
 	case set("delay"):
-		f.Delay, err = flagval.ParseDelay(f.delay)
+		f.Delay, err = session.ParseDelay(f.delay)
 	case set("at"):
 		f.NotBefore, err = parseTime("--at", f.at)
 	}

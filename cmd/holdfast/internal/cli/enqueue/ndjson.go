@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
@@ -169,7 +169,7 @@ func (f *stream) flush(ctx context.Context) error {
 		stop := f.sess.WatchLock(ctx)
 		done, err := f.s.EnqueueBatch(ctx, f.queue, f.chunk)
 		stop()
-		u, err := uncertain.Resolve(ctx, f.s, err)
+		u, err := ops.Resolve(ctx, f.s, err)
 		if u != nil && err == nil {
 			done = u.Enqueued
 			f.sess.Note("resolved", "lines %d to %d were enqueued despite an error during the commit", f.lines[0], f.lines[len(f.lines)-1])

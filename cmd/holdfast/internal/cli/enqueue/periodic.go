@@ -15,8 +15,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
-	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -68,7 +68,7 @@ In a cron expression, the day of month L is the last day: '0 18 L * *'.`,
 			}
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
 				p.Next, err = s.SetPeriodic(cmd.Context(), p) // zero if the commit was uncertain
-				if _, err := uncertain.Resolve(cmd.Context(), s, err); err != nil {
+				if _, err := ops.Resolve(cmd.Context(), s, err); err != nil {
 					return clierr.With(suggestString(sess, err, args, 2), clierr.Details{Queue: p.Queue})
 				}
 				sess.RecordChange("set", p.Queue+" "+p.Name)
@@ -129,7 +129,7 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 	defer t.Flush()
 	for i, p := range list {
 		if sess.JSON {
-			sess.PrintJSON(forms.PeriodicOf(p))
+			sess.PrintJSON(wire.PeriodicOf(p))
 			continue
 		}
 		if i == 0 {
@@ -167,7 +167,7 @@ and nothing is added.`,
 			q, name := args[0], args[1]
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
 				e, err := s.RunPeriodic(cmd.Context(), q, name)
-				u, err := uncertain.Resolve(cmd.Context(), s, err)
+				u, err := ops.Resolve(cmd.Context(), s, err)
 				if err != nil {
 					return explainNoPeriodic(sess, err, q, name)
 				}
@@ -201,14 +201,14 @@ func periodicDelete(sess *session.Session) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := args[0]
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
-				var ops []session.Operand
+				var operands []session.Operand
 				for _, name := range args[1:] {
-					ops = append(ops, session.Operand{Key: name, Do: func(ctx context.Context) (func(), error) {
-						_, err := uncertain.Resolve(ctx, s, s.DeletePeriodic(ctx, q, name))
+					operands = append(operands, session.Operand{Key: name, Do: func(ctx context.Context) (func(), error) {
+						_, err := ops.Resolve(ctx, s, s.DeletePeriodic(ctx, q, name))
 						return func() { printDeleted(sess, q, name) }, explainNoPeriodic(sess, err, q, name)
 					}})
 				}
-				return sess.EachOperand(cmd.Context(), "deleted", ops)
+				return sess.EachOperand(cmd.Context(), "deleted", operands)
 			})
 		},
 	}

@@ -11,15 +11,15 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
 // PrintSearch is like PrintListing for the messages that match filter.
-func PrintSearch(ctx context.Context, sess *session.Session, s session.Store, f PageFlags, filter triage.Filter, row func(*queue.Entry) string) error {
+func PrintSearch(ctx context.Context, sess *session.Session, s session.Store, f PageFlags, filter ops.Filter, row func(*queue.Entry) string) error {
 	filter.Key = f.key
 	return PrintListing(ctx, sess, f, row, func(o queue.ListOptions) (queue.Page, error) {
-		p, err := triage.Search(ctx, s, filter, o.After, o.Limit, math.MaxInt)
+		p, err := ops.Search(ctx, s, filter, o.After, o.Limit, math.MaxInt)
 		return p.Page, err
 	})
 }
@@ -34,7 +34,7 @@ func finishedRow(e *queue.Entry) string {
 
 // ShortError returns the part of an error that fits in a column.
 func ShortError(text string) string {
-	return display.TruncateRunes(display.Printable(strings.Join(strings.Fields(triage.Headline(text)), " ")), 60)
+	return display.TruncateRunes(display.Printable(strings.Join(strings.Fields(ops.Headline(text)), " ")), 60)
 }
 
 // printHistory prints a line for each attempt.
@@ -48,7 +48,7 @@ func printHistory(sess *session.Session, history []queue.Attempt) {
 			text += " (" + a.Worker + ")"
 		}
 		if a.Error != "" {
-			text += ": " + triage.Headline(a.Error)
+			text += ": " + ops.Headline(a.Error)
 		}
 		sess.PrintField(fmt.Sprint("attempt ", a.Number), "%s, %s", display.Time(a.StartedAt), text)
 	}

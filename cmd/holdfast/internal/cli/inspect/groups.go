@@ -10,7 +10,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -53,7 +53,7 @@ func printGroups(sess *session.Session, groups []queue.GroupStatus, first bool) 
 	defer t.Flush()
 	for i, g := range groups {
 		if sess.JSON {
-			sess.PrintJSON(forms.GroupStatusOf(g))
+			sess.PrintJSON(wire.GroupStatusOf(g))
 			continue
 		}
 		if first && i == 0 {

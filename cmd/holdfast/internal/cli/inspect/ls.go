@@ -15,8 +15,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 )
 
@@ -57,7 +57,7 @@ receipt that you can pass to commands such as ack and release.`,
   holdfast ls --overdue`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			filter := triage.Filter{State: queue.State(f.state)}
+			filter := ops.Filter{State: queue.State(f.state)}
 			if err := selected.Apply(cmd, &filter); err != nil {
 				return err
 			}

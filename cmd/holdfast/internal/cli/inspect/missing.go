@@ -11,7 +11,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
@@ -21,7 +21,7 @@ func Find(ctx context.Context, s session.Store, id string, queues ...string) ([]
 	if err != nil {
 		return nil, err
 	}
-	return triage.Find(ctx, s, st, id)
+	return ops.Find(ctx, s, st, id)
 }
 
 // Redirect rewords err, the refusal of a message that is in the wrong state for
@@ -88,7 +88,7 @@ func ExplainMissing(ctx context.Context, sess *session.Session, s session.Store,
 // queue, or a message in another state or namespace.
 func explainNotFailed(ctx context.Context, sess *session.Session, s session.Store, name string, err error) error {
 	st, _ := s.Status(ctx, queue.StatusOptions{}) // err is right without a hint
-	found, _ := triage.Find(ctx, s, st, name)
+	found, _ := ops.Find(ctx, s, st, name)
 	if i := slices.IndexFunc(found, func(o queue.Outcome) bool { return o.FailedName != "" }); len(found) > 0 {
 		return fmt.Errorf("%v; %w", err, Redirect(sess, found[max(i, 0)], err))
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/ops"
 )
 
 // SelectFlags selects messages by group, by kind and by the time at which they ended.
@@ -26,9 +26,9 @@ func (f *SelectFlags) Add(cmd *cobra.Command) {
 }
 
 // Apply validates the flags and sets their fields in filter.
-func (f SelectFlags) Apply(cmd *cobra.Command, filter *triage.Filter) (err error) {
+func (f SelectFlags) Apply(cmd *cobra.Command, filter *ops.Filter) (err error) {
 	// An unset shell variable must not widen the selection.
-	if err := flagval.NotEmpty(cmd.Flags(), "group", "kind", "since", "until"); err != nil {
+	if err := session.NotEmpty(cmd.Flags(), "group", "kind", "since", "until"); err != nil {
 		return err
 	}
 	now := time.Now()
@@ -47,7 +47,7 @@ func parsePastTime(flag, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if ago, err := flagval.ParseDuration(text); err == nil && ago >= 0 {
+	if ago, err := session.ParseDuration(text); err == nil && ago >= 0 {
 		return time.UnixMilli(max(0, now.Add(-ago).UnixMilli())), nil
 	}
 	t, err := time.Parse(time.RFC3339, text)

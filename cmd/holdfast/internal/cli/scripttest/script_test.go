@@ -17,7 +17,6 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 )
@@ -47,7 +46,7 @@ func TestScripts(t *testing.T) {
 func TestScriptsCanFail(t *testing.T) {
 	for name, want := range map[string]string{"leak": "shows the password", "exit": "exit code 3, want 0"} {
 		t.Run(name, func(t *testing.T) {
-			reexec.MustFail(t, want, func() { run(t, "file", "testdata/"+name+".txtar") })
+			testrun.MustFail(t, want, func() { run(t, "file", "testdata/"+name+".txtar") })
 		})
 	}
 }

@@ -1,5 +1,5 @@
 //go:build unix
 
 // Package serve implements the serve and login commands on top of package
-// webserver. Of the command packages it imports only status.
+// server. Of the command packages it imports only status.
 package serve

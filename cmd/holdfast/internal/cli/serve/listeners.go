@@ -10,7 +10,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/cmd/holdfast/internal/server"
 )
 
 // listeners holds the server's port, its socket, or both.
@@ -28,7 +28,7 @@ func socketPath(unix, tokenFile string) string { return cmp.Or(unix, tokenFile+"
 func openListeners(sess *session.Session, f serveFlags) (listeners, error) {
 	var at listeners
 	if f.listen != "" {
-		l, err := listen.TCP(f.listen)
+		l, err := server.ListenTCP(f.listen)
 		if err != nil {
 			return listeners{}, listenError(err)
 		}
@@ -36,7 +36,7 @@ func openListeners(sess *session.Session, f serveFlags) (listeners, error) {
 		at.url = "http://" + l.Addr().String() + "/"
 	}
 	path := socketPath(f.unix, f.tokenFile)
-	l, err := listen.Unix(path)
+	l, err := server.ListenUnix(path)
 	switch {
 	case err == nil:
 		at.all = append(at.all, l)

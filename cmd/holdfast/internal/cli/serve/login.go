@@ -17,7 +17,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/cmd/holdfast/internal/server"
 )
 
 // loginTimeout limits the wait for the server's answer.
@@ -66,7 +66,7 @@ The request goes through the server's Unix socket, never through its port.`,
 // requestLink asks the server at socket for a login link. It avoids http.Client,
 // which would add to the size of the command.
 func requestLink(ctx context.Context, socket, tokenFile string, readOnly bool) (string, error) {
-	token, err := listen.ReadToken(tokenFile)
+	token, err := server.ReadToken(tokenFile)
 	if err != nil {
 		return "", fmt.Errorf("read the token: %w", err)
 	}
@@ -80,7 +80,7 @@ func requestLink(ctx context.Context, socket, tokenFile string, readOnly bool) (
 	}
 	request.Header.Set("Authorization", "Bearer "+token)
 
-	conn, err := listen.DialUnix(socket)
+	conn, err := server.DialUnix(socket)
 	if err != nil {
 		return "", err
 	}

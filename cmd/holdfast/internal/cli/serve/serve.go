@@ -16,9 +16,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
+	"example.com/holdfast/cmd/holdfast/internal/server"
 	"example.com/holdfast/internal/autocollect"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/webserver"
 	"example.com/holdfast/web"
 )
 
@@ -111,14 +111,14 @@ server is down, and would receive their token.`,
 	tokenFileFlag(flags, &f.tokenFile)
 	flags.StringVar(&f.readTokenFile, "read-token-file", "", "`FILE` with a second token that can only read")
 	status.MaxWaitFlag(flags, &f.maxWait)
-	flags.IntVar(&f.connections, "max-connections", webserver.DefaultMaxConnections, "accept `N` connections each on the port and the socket; half may wait for messages")
+	flags.IntVar(&f.connections, "max-connections", server.DefaultMaxConnections, "accept `N` connections each on the port and the socket; half may wait for messages")
 	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "serve /metrics without a token, also to anyone who reaches the port through a proxy")
 	flags.DurationVar(&f.collectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
 	return cmd
 }
 
 func serve(ctx context.Context, sess *session.Session, s, reader session.Store, f serveFlags) (err error) {
-	config := webserver.Config{
+	config := server.Config{
 		Web:            web.Options{Reader: reader, Location: sess.Location(), StoreFlags: sess.StoreFlags(), MaxWait: f.maxWait},
 		MetricsOpen:    f.metricsOpen,
 		MaxConnections: f.connections,
@@ -141,13 +141,13 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 	if config.URL != "" && !strings.HasSuffix(config.URL, "/") {
 		config.URL += "/"
 	}
-	server, err := webserver.New(s, config)
+	srv, err := server.New(s, config)
 	if err != nil {
 		return err
 	}
 	link := ""
 	if config.URL != "" {
-		link = server.LoginLink(web.ReadWrite)
+		link = srv.LoginLink(web.ReadWrite)
 	}
 	announce(sess, at, f.tokenFile, link, loginCommand)
 	sess.Flush() // cli.Run reports write errors
@@ -161,7 +161,7 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 		}})
 		defer stop()
 	}
-	return server.Serve(ctx, at.all...)
+	return srv.Serve(ctx, at.all...)
 }
 
 // announce prints where the server listens and how to get access.
@@ -178,7 +178,7 @@ func announce(sess *session.Session, at listeners, tokenFile, link, loginCommand
 	}
 	sess.Printf("serving %s at %s; press Ctrl-C to stop\n", display.Printable(sess.Location()), display.Printable(where))
 	if link != "" {
-		sess.Printf("open the dashboard with this link, which works once, within %.0f minutes:\n\n  %s\n\n", webserver.LinkLifetime.Minutes(), link)
+		sess.Printf("open the dashboard with this link, which works once, within %.0f minutes:\n\n  %s\n\n", server.LinkLifetime.Minutes(), link)
 	}
 	if at.socket != "" && link != "" {
 		sess.Printf("for another link, run: %s\n", loginCommand)

@@ -18,7 +18,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/cmd/holdfast/internal/server"
 )
 
 // startServer runs serve in this process. end stops it and returns its exit
@@ -153,16 +153,16 @@ func TestServeRefuses(t *testing.T) {
 	if err := os.WriteFile(open, []byte("a-token-that-all-may-read-0123"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := listen.Token(token); err != nil {
+	if _, _, err := server.Token(token); err != nil {
 		t.Fatal(err)
 	}
-	taken, err := listen.TCP("127.0.0.1:0")
+	taken, err := server.ListenTCP("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
 	socket := filepath.Join(t.TempDir(), "s")
-	held, err := listen.Unix(socket)
+	held, err := server.ListenUnix(socket)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -234,10 +234,10 @@ func TestLogin(t *testing.T) {
 func TestServersShareATokenFile(t *testing.T) {
 	s := clitest.NewStore(t)
 	token := filepath.Join(t.TempDir(), "token")
-	if _, _, err := listen.Token(token); err != nil {
+	if _, _, err := server.Token(token); err != nil {
 		t.Fatal(err)
 	}
-	other, err := listen.Unix(token + ".sock")
+	other, err := server.ListenUnix(token + ".sock")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/cmd/holdfast/internal/server"
 )
 
 func tokenFileFlag(flags *pflag.FlagSet, name *string) {
@@ -51,7 +51,7 @@ func loadTokens(sess *session.Session, f serveFlags) (token, readToken string, e
 }
 
 func loadToken(sess *session.Session, name string) (string, error) {
-	token, created, err := listen.Token(name)
+	token, created, err := server.Token(name)
 	if err != nil {
 		return "", clierr.FileError(name, err)
 	}

@@ -10,8 +10,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/listen"
-	"example.com/holdfast/internal/diag"
+	"example.com/holdfast/cmd/holdfast/internal/server"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -22,7 +21,7 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 	run = sess.NextCommand(k, f)
 	text = strings.ReplaceAll(sess.redact(err.Error()), "\n", " ")
 	// These errors follow a sentence that already says more.
-	for _, vague := range []error{queue.ErrInvalid, queue.ErrInvalidName, queue.ErrLeased, errors.ErrUnsupported, listen.ErrAddress} {
+	for _, vague := range []error{queue.ErrInvalid, queue.ErrInvalidName, queue.ErrLeased, errors.ErrUnsupported, server.ErrAddress} {
 		if k.Err == vague || k.Err == clierr.ErrUsage {
 			text = strings.TrimSuffix(text, ": "+vague.Error())
 		}
@@ -69,12 +68,12 @@ func (sess *Session) Outage(err error) queue.Finding {
 	k := clierr.KindOf(err)
 	f := clierr.DetailsOf(err)
 	text, run := sess.explain(err, k, f)
-	finding := queue.Finding{Code: diag.FindingUnavailable, Severity: queue.Outage}
+	finding := queue.Finding{Code: queue.FindingUnavailable, Severity: queue.Outage}
 	advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err))
 	finding.Detail = strings.TrimSuffix(text, "; "+advice)
 	finding.Remedy = cmp.Or(advice, "correct what the error names")
 	if k.Err == queue.ErrFull {
-		finding.Code = diag.FindingLowSpace
+		finding.Code = queue.FindingLowSpace
 		finding.Remedy = "free some space on the store's disk"
 	} else if run != "" {
 		finding.Remedy = "run " + sess.redact(run)

@@ -13,7 +13,6 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/diag"
 	"example.com/holdfast/queue"
 )
 
@@ -78,9 +77,9 @@ func (f *uncertainStore) Fail(_ context.Context, r queue.Receipt, o queue.FailOp
 }
 
 func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
-	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: diag.ByWorkerDeath, Expiries: 2}}
+	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: queue.ReapedByWorkerDeath, Expiries: 2}}
 	if o.Receipt != nil {
-		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: diag.ByOperator, Expiries: 10, FailedName: "m"}}
+		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: queue.ReapedByOperator, Expiries: 10, FailedName: "m"}}
 	}
 	return nil, f.err(queue.UncertainError{Returned: back})
 }

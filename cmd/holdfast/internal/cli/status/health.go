@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -76,7 +76,7 @@ func CheckMaxWait(d time.Duration) error {
 
 // checkHealth returns the store's report. A store that cannot be opened, or does
 // not answer in time, is an outage and not an error.
-func checkHealth(ctx context.Context, sess *session.Session, o queue.HealthOptions) (forms.Health, queue.Severity, error) {
+func checkHealth(ctx context.Context, sess *session.Session, o queue.HealthOptions) (wire.Health, queue.Severity, error) {
 	ctx, cancel := context.WithTimeout(ctx, SnapshotTimeout)
 	defer cancel()
 	var h queue.Health
@@ -89,17 +89,17 @@ func checkHealth(ctx context.Context, sess *session.Session, o queue.HealthOptio
 	})
 	switch {
 	case err == nil:
-		return forms.HealthOf(h, sess.StoreFlags()), h.Severity(), nil
+		return wire.HealthOf(h, sess.StoreFlags()), h.Severity(), nil
 	case clierr.Interrupted(err), clierr.KindOf(err).Exit == clierr.ExitUsage:
-		return forms.Health{}, 0, err
+		return wire.Health{}, 0, err
 	case clierr.TimedOut(err):
 		err = clierr.With(fmt.Errorf("no answer in %s", SnapshotTimeout), clierr.Details{Advice: "check the store's disk or server"})
 	}
 	h.Findings = []queue.Finding{sess.Outage(err)}
-	return forms.HealthOf(h, ""), queue.Outage, nil
+	return wire.HealthOf(h, ""), queue.Outage, nil
 }
 
-func printHealth(sess *session.Session, h forms.Health) {
+func printHealth(sess *session.Session, h wire.Health) {
 	if sess.JSON {
 		sess.PrintJSON(h)
 		return

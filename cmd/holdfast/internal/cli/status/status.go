@@ -17,8 +17,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/filestore"
-	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -74,19 +74,19 @@ and leaving each queue per second.`,
 
 // Line is the JSON output of status.
 type Line struct {
-	Revision  uint64                 `json:"revision"`
-	Confirmed bool                   `json:"confirmed"`
-	Queues    map[string]forms.Queue `json:"queues"`
-	Orphans   int64                  `json:"orphans"` // -1: not counted
-	Bytes     int64                  `json:"orphan_bytes"`
-	Owner     *holdfast.Owner        `json:"owner"`
-	Damage    []filestore.Fault      `json:"damage,omitempty"`
+	Revision  uint64                `json:"revision"`
+	Confirmed bool                  `json:"confirmed"`
+	Queues    map[string]wire.Queue `json:"queues"`
+	Orphans   int64                 `json:"orphans"` // -1: not counted
+	Bytes     int64                 `json:"orphan_bytes"`
+	Owner     *holdfast.Owner       `json:"owner"`
+	Damage    []filestore.Fault     `json:"damage,omitempty"`
 }
 
 func lineOf(st filestore.Inspection) Line {
-	l := Line{Revision: st.Revision, Confirmed: st.Confirmed, Queues: map[string]forms.Queue{}, Orphans: st.Orphans, Bytes: st.OrphanBytes, Owner: st.Owner, Damage: st.Damage}
+	l := Line{Revision: st.Revision, Confirmed: st.Confirmed, Queues: map[string]wire.Queue{}, Orphans: st.Orphans, Bytes: st.OrphanBytes, Owner: st.Owner, Damage: st.Damage}
 	for name, q := range st.Queues {
-		l.Queues[name] = forms.QueueOf(q, st.Confirmed)
+		l.Queues[name] = wire.QueueOf(q, st.Confirmed)
 	}
 	return l
 }

@@ -12,9 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
-	"example.com/holdfast/cmd/holdfast/internal/cli/outcome"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/validate"
@@ -25,7 +23,7 @@ import (
 func WaitCommand(sess *session.Session) *cobra.Command {
 	var o queue.WaitOptions
 	var timeout string
-	var one outcome.Query
+	var one inspect.OutcomeQuery
 	cmd := &cobra.Command{
 		Use:   "wait [QUEUE...]",
 		Short: "Wait for queues to empty or a message to finish",
@@ -38,16 +36,16 @@ unknown and 9 if it expired. A --timeout always exits with 1.`,
 		Example: `  holdfast wait mail --timeout 10m
   holdfast wait reports --message march --result`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			within, err := flagval.ParseTimeout(timeout)
+			within, err := session.ParseTimeout(timeout)
 			if err != nil {
 				return err
 			}
 			o.Queues = args
-			if err := flagval.NotEmpty(cmd.Flags(), "message", "generation"); err != nil {
+			if err := session.NotEmpty(cmd.Flags(), "message", "generation"); err != nil {
 				return err
 			}
 			switch {
-			case one == outcome.Query{}:
+			case one == inspect.OutcomeQuery{}:
 			case one.ID == "":
 				return clierr.Usagef("--generation and --result require --message")
 			case o.IgnoreScheduled:
@@ -73,13 +71,13 @@ unknown and 9 if it expired. A --timeout always exits with 1.`,
 }
 
 // wait waits for completion and prints the final status. within may be
-// flagval.NoTimeout.
+// session.NoTimeout.
 func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
 	if within == 0 {
 		return checkOnce(ctx, sess, o, 0)
 	}
 	st := filestore.Inspection{Orphans: -1, OrphanBytes: -1}
-	waiting, cancel := flagval.WithTimeout(ctx, within)
+	waiting, cancel := session.WithTimeout(ctx, within)
 	defer cancel()
 	err := sess.WithWait(waiting, func(s session.Store) (err error) {
 		st.Status, err = session.Wait(waiting, s, o, sess.NoteUnavailable)

@@ -11,7 +11,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -107,7 +107,7 @@ type watchedLine struct {
 func watchLineOf(v *Snapshot, rates map[string]Rates) watchLine {
 	l := watchLine{v.At.UTC(), lineOf(v.Status), map[string]watchedLine{}}
 	for name, f := range rates {
-		l.Watch[name] = watchedLine{forms.OrNull(v.Oldest[name]), f}
+		l.Watch[name] = watchedLine{wire.OrNull(v.Oldest[name]), f}
 	}
 	return l
 }

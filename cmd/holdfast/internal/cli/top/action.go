@@ -10,8 +10,8 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -72,10 +72,10 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	e := d.entry
 	switch d.verb {
 	case "pause":
-		_, err := uncertain.Resolve(ctx, s, s.Pause(ctx, d.queue, queue.PauseOptions{}))
+		_, err := ops.Resolve(ctx, s, s.Pause(ctx, d.queue, queue.PauseOptions{}))
 		return "paused " + d.queue, err
 	case "resume":
-		_, err := uncertain.Resolve(ctx, s, s.Resume(ctx, d.queue, queue.ResumeOptions{}))
+		_, err := ops.Resolve(ctx, s, s.Resume(ctx, d.queue, queue.ResumeOptions{}))
 		return "resumed " + d.queue, err
 	case "requeue":
 		return d.requeue(ctx, s)
@@ -88,17 +88,17 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	case now.Generation != e.Generation || !now.FailedAt.Equal(e.FailedAt):
 		return "", fmt.Errorf("failed message %s changed after it was displayed; select it again", e.FailedName)
 	case d.verb == "purge":
-		_, err := uncertain.Resolve(ctx, s, s.Purge(ctx, e.Ref()))
+		_, err := ops.Resolve(ctx, s, s.Purge(ctx, e.Ref()))
 		return "purged " + e.FailedName, err
 	}
-	_, err = uncertain.Resolve(ctx, s, s.Reprocess(ctx, e.Ref()))
+	_, err = ops.Resolve(ctx, s, s.Reprocess(ctx, e.Ref()))
 	return fmt.Sprintf("reprocessed %s: %s %s is pending", e.FailedName, e.Queue, e.ID), err
 }
 
 // requeue reaps one claim regardless of its deadline.
 func (d action) requeue(ctx context.Context, s session.Store) (string, error) {
 	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: rules.DefaultMaxExpiries})
-	u, err := uncertain.Resolve(ctx, s, err)
+	u, err := ops.Resolve(ctx, s, err)
 	if u != nil {
 		reaped = u.Returned
 	}

@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
-	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
@@ -59,7 +59,7 @@ func (m *model) failedRow(e queue.Entry) []string {
 
 // errorSummary shortens an error for a table. The detail view shows the rest.
 func errorSummary(text string) string {
-	return exitStatus.ReplaceAllString(triage.Headline(text), "$2 ($1)")
+	return exitStatus.ReplaceAllString(ops.Headline(text), "$2 ($1)")
 }
 
 // exitStatus matches the error of a command. In a narrow column its prefix would

@@ -19,7 +19,6 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
-	"example.com/holdfast/internal/backoff"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
@@ -104,7 +103,7 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 			return clierr.Wrapf(pause, "%v", commandError("", end))
 		}
 		uncounted := m.Receipt.Attempt - 1 - m.Failures - m.Expiries
-		delay := backoff.Doubled(firstLaterDelay, c.maxDelay, uncounted)
+		delay := rules.Doubled(firstLaterDelay, c.maxDelay, uncounted)
 		log.Info("the command asked to try later", "delay", delay)
 		return clierr.Wrapf(worker.Snooze(delay), "%v", commandError("", end))
 	case end.Status != 0:
@@ -131,7 +130,7 @@ func (c *command) notStarted(ctx context.Context, err error) error {
 	}
 	earlier := c.failedStarts.Add(1) - 1
 	select {
-	case <-time.After(backoff.Doubled(firstStartPause, longestStartPause, earlier)):
+	case <-time.After(rules.Doubled(firstStartPause, longestStartPause, earlier)):
 	case <-ctx.Done():
 	case <-c.claiming.Done():
 	}

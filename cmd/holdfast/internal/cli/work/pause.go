@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/worker"
 )
 
@@ -30,7 +30,7 @@ func requestedPause(stderr string) (result, err error) {
 	if _, err := strconv.ParseUint(text, 10, 64); err == nil {
 		text += "s"
 	}
-	length, err := flagval.ParseDuration(text)
+	length, err := session.ParseDuration(text)
 	if err != nil {
 		return pause(firstLaterDelay), fmt.Errorf("%s %q: must be seconds, or a duration such as 5m", verb, text)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
-	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/wire"
 )
 
 func writeScript(t *testing.T, text string) string {
@@ -67,11 +67,11 @@ func TestWorkResumesWhenTheCommandCanStartAgain(t *testing.T) {
 	go func() {
 		done <- s.FeedFrom(ctx, strings.NewReader(""), "work", "chat", "--max-failures", "1", "--", script)
 	}()
-	until(s, "released", func(q forms.Queue) bool { return q.Counters.Released >= 1 })
+	until(s, "released", func(q wire.Queue) bool { return q.Counters.Released >= 1 })
 	if err := os.Symlink("/bin/sh", interpreter); err != nil {
 		t.Error(err)
 	}
-	until(s, "completed", func(q forms.Queue) bool { return q.Counters.Completed == 2 })
+	until(s, "completed", func(q wire.Queue) bool { return q.Counters.Completed == 2 })
 	stop()
 	if got := <-done; got.Code != 0 || !strings.Contains(got.Err, "its interpreter "+interpreter) {
 		t.Errorf("%+v", got)

@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
-	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
 	"example.com/holdfast/engine/storeurl"
@@ -84,7 +83,7 @@ environment, results and signals.`,
 				return clierr.Usagef("give one queue before --, not %d", dash)
 			}
 			w.queue, w.argv = args[0], args[1:]
-			d, err := flagval.ParseLease(lease)
+			d, err := session.ParseLease(lease)
 			switch {
 			case err != nil:
 				return err

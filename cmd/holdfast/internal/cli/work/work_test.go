@@ -22,8 +22,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
-	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -141,7 +141,7 @@ func TestWorkLeavesOtherKinds(t *testing.T) {
 	go func() {
 		done <- s.FeedFrom(ctx, strings.NewReader(""), "work", "chat", "--kind", "old", "--max-failures", "1", "--", "/bin/sh", "-c", "cat")
 	}()
-	until(s, "completed", func(q forms.Queue) bool { return q.Counters.Completed >= 1 })
+	until(s, "completed", func(q wire.Queue) bool { return q.Counters.Completed >= 1 })
 	stop()
 	if got := <-done; got.Code != 0 || got.Out != "2" || !strings.Contains(got.Err, "kind=new") {
 		t.Errorf("%+v", got)
@@ -176,7 +176,7 @@ func TestWorkUntilCompleteRunsDueTicks(t *testing.T) {
 }
 
 // until waits for a status of the queue chat, woken by each change.
-func until(s *clitest.Runner, what string, is func(q forms.Queue) bool) {
+func until(s *clitest.Runner, what string, is func(q wire.Queue) bool) {
 	s.T.Helper()
 	ctx, cancel := context.WithTimeout(s.T.Context(), time.Minute)
 	defer cancel()
@@ -261,7 +261,7 @@ func process(s *clitest.Runner, args ...string) (*exec.Cmd, *bufio.Scanner) {
 	return cmd, bufio.NewScanner(out)
 }
 
-func chat(s *clitest.Runner) forms.Queue {
+func chat(s *clitest.Runner) wire.Queue {
 	return clitest.Decode[status.Line](s.T, s.Must("status", "--json")).Queues["chat"]
 }
 
@@ -315,7 +315,7 @@ func TestWorkLostLeaseDoesNotOverlap(t *testing.T) {
 	skipTo(t, out, ":chat:")
 	s.Run("release", out.Text())
 	skipTo(t, out, "stopping")
-	until(s, "claimed again", func(q forms.Queue) bool { return q.Counters.Claimed > 1 })
+	until(s, "claimed again", func(q wire.Queue) bool { return q.Counters.Claimed > 1 })
 	unblockFIFO(t, gate)
 	if err := cmd.Wait(); err != nil || chat(s).Counters.Completed != 1 {
 		t.Errorf("%v, %+v", err, chat(s))
@@ -331,7 +331,7 @@ func TestWorkContinuesWhileItsLogIsBlocked(t *testing.T) {
 		done <- clitest.Run(t.Context(), session.New(nil, io.Discard, w), []string{"--dir", s.Dir, "work", "chat", "-v", "--until-complete",
 			"--base-delay=1ms", "--", "/bin/sh", "-c", `[ $HOLDFAST_ATTEMPT = 3 ]`})
 	}()
-	until(s, "completed", func(q forms.Queue) bool { return q.Counters.Completed == 1 })
+	until(s, "completed", func(q wire.Queue) bool { return q.Counters.Completed == 1 })
 	r.Close()
 	<-done
 }

@@ -1,0 +1,70 @@
+package rules
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+)
+
+// This file defines the checkpoint that worker.Step and worker.Sleep write, and
+// that the command and the dashboard display:
+//
+//	{"holdfast_steps":[
+//	  {"name":"upload","attempt":1,"at":1798249351000,"result":{"etag":"9a0"}},
+//	  {"name":"cool-off","attempt":1,"at":1798249351020,"until":1798252951020}
+//	]}
+//
+// Steps are listed in the order in which they finished. Times are Unix
+// milliseconds on the worker's clock, and are only displayed.
+
+// A Step is a finished step, or a sleep that has begun.
+type Step struct {
+	Name    string          `json:"name"`
+	Attempt uint64          `json:"attempt"`
+	At      int64           `json:"at"`               // when it finished, or the sleep began
+	Result  json.RawMessage `json:"result,omitempty"` // of a step; it may be null
+	Until   int64           `json:"until,omitempty"`  // planned end of a sleep
+}
+
+// IsSleep reports whether s records a sleep.
+func (s Step) IsSleep() bool { return len(s.Result) == 0 }
+
+type stepsCheckpoint struct {
+	Steps []Step `json:"holdfast_steps"`
+}
+
+// IsSteps reports whether a checkpoint starts as EncodeSteps writes it. The
+// engines use it to keep steps and other checkpoints from replacing each other.
+func IsSteps(data []byte) bool { return bytes.HasPrefix(data, []byte(`{"holdfast_steps":`)) }
+
+// ErrNotSteps is returned for a checkpoint in any other format.
+var ErrNotSteps = errors.New("the checkpoint is not a list of steps")
+
+// DecodeSteps returns the steps of a checkpoint, which may be empty.
+func DecodeSteps(data []byte) ([]Step, error) {
+	if len(data) == 0 {
+		return nil, nil
+	}
+	var c stepsCheckpoint
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields() // EncodeSteps would drop them
+	if !IsSteps(data) || decoder.Decode(&c) != nil || c.Steps == nil {
+		return nil, ErrNotSteps
+	}
+	for _, s := range c.Steps {
+		if s.Name == "" {
+			return nil, ErrNotSteps
+		}
+	}
+	return c.Steps, nil
+}
+
+// EncodeSteps returns the checkpoint for at least one step. It fails only if a result
+// is not valid JSON.
+func EncodeSteps(steps []Step) ([]byte, error) {
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(stepsCheckpoint{steps})
+	return bytes.TrimSpace(b.Bytes()), err
+}

@@ -1,0 +1,21 @@
+package wire
+
+import "time"
+
+// Enqueued is the JSON form of queue.Enqueued.
+type Enqueued struct {
+	Queue      string `json:"queue"`
+	ID         string `json:"id"`
+	Generation string `json:"generation" doc:"distinguishes this message from others that reuse its ID"`
+	Revision   uint64 `json:"revision" doc:"the store revision that made it durable"`
+	Kept       bool   `json:"kept,omitempty" doc:"nothing was added because if_exists is keep; this is the existing message"`
+}
+
+// OrNull returns nil for the zero time, so that it encodes as null.
+func OrNull(t time.Time) *time.Time {
+	if t.IsZero() {
+		return nil
+	}
+	t = t.UTC()
+	return &t
+}
