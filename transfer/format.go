@@ -46,7 +46,7 @@ type backupEnd struct {
 	Released int64 `json:"released"` // messages that were processing
 }
 
-// backupLine is the JSON of each backupLine after the header.
+// backupLine is the JSON of each line after the header.
 type backupLine struct {
 	Key     string          `json:"key,omitzero"`
 	Value   json.RawMessage `json:"value,omitzero"`

@@ -16,8 +16,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A backupReader reads a backup. It returns ErrBackup for wrong or missing bytes, and
-// any other error of the underlying reader as it is.
+// A backupReader reads a backup. It returns ErrBackup for wrong or missing
+// bytes, and any other error of the underlying reader as it is.
 type backupReader struct {
 	Header backupHeader
 	End    backupEnd // set when Read has returned io.EOF
@@ -28,8 +28,8 @@ type backupReader struct {
 	start  int64 // of the last line
 }
 
-// newBackupReader reads the header. For another version of the format, the error also
-// matches queue.ErrVersion.
+// newBackupReader reads the header. For another version of the format, the
+// error also matches queue.ErrVersion.
 func newBackupReader(from io.Reader) (*backupReader, error) {
 	r := &backupReader{r: bufio.NewReaderSize(from, 64<<10), sum: firstLine}
 	begin, err := r.r.Peek(len(magic))

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// BootID returns the kernel's boot BootID, or "" if it is unreadable, as in some
+// BootID returns the kernel's boot ID, or "" if it is unreadable, as in some
 // Android sandboxes.
 var BootID = sync.OnceValue(func() string {
 	text, err := os.ReadFile("/proc/sys/kernel/random/boot_id")

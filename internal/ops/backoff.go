@@ -9,8 +9,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// DefaultRetryDelay returns the delay that a worker with the default RetryPolicy would
-// choose if the attempt r failed.
+// DefaultRetryDelay returns the delay that a worker with the default
+// RetryPolicy would choose if the attempt r failed.
 func DefaultRetryDelay(ctx context.Context, s queue.Store, r queue.Receipt) time.Duration {
 	// If the message cannot be read, count every earlier attempt as a failure
 	// and let the retry itself report what is wrong.

@@ -20,8 +20,8 @@ type FailureGroup struct {
 	First, Last time.Time
 }
 
-// FailureGroups reads all the failed messages that match f and returns their groups,
-// largest first. confirmed is as in queue.Status.
+// FailureGroups reads all the failed messages that match f and returns their
+// groups, largest first. confirmed is as in queue.Status.
 func FailureGroups(ctx context.Context, s queue.Store, f Filter) (groups []*FailureGroup, confirmed bool, err error) {
 	byID := map[string]*FailureGroup{}
 	confirmed, err = eachFailed(ctx, s, f, func(e queue.Entry) {

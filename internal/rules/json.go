@@ -20,8 +20,8 @@ const space = " \t\r\n"
 // raw bytes itself.
 var options = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
-// CheckJSON returns an error unless p is exactly one JSON value in UTF-8, nested at
-// most maxDepth deep. The error names the defect and its position.
+// CheckJSON returns an error unless p is exactly one JSON value in UTF-8,
+// nested at most maxDepth deep. The error names the defect and its position.
 func CheckJSON(p []byte, maxDepth int) error {
 	if !utf8.Valid(p) {
 		for at := 0; ; {

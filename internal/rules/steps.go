@@ -59,8 +59,8 @@ func DecodeSteps(data []byte) ([]Step, error) {
 	return c.Steps, nil
 }
 
-// EncodeSteps returns the checkpoint for at least one step. It fails only if a result
-// is not valid JSON.
+// EncodeSteps returns the checkpoint for at least one step. It fails only if a
+// result is not valid JSON.
 func EncodeSteps(steps []Step) ([]byte, error) {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)

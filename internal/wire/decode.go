@@ -172,8 +172,8 @@ func Fields(t reflect.Type) (fields []Field) {
 	return fields
 }
 
-// FindField returns the index of the named field, or an [Error] that lists the valid
-// names. noun is what the error calls a field.
+// FindField returns the index of the named field, or an [Error] that lists the
+// valid names. noun is what the error calls a field.
 func FindField(fields []Field, noun, name string) (int, error) {
 	if i := slices.IndexFunc(fields, func(f Field) bool { return f.JSON == name }); i >= 0 {
 		return i, nil

@@ -17,7 +17,7 @@ function tx.newCheckpoint(data)
   return {Payload = name, Size = #data}
 end
 
--- isSteps is steplog.Is.
+-- isSteps is rules.IsSteps.
 local function isSteps(data)
   return string.find(data, '^{"holdfast_steps":') ~= nil
 end

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// openDescriptors maps each openDescriptors descriptor to its target.
+// openDescriptors maps each open descriptor to its target.
 func openDescriptors() map[string]string {
 	entries, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
@@ -22,8 +22,8 @@ func openDescriptors() map[string]string {
 	return list
 }
 
-// descriptorsSince lists newly opened descriptors. It ignores the runtime poller and v2
-// holder files, which stay open until the process exits.
+// descriptorsSince lists newly opened descriptors. It ignores the runtime
+// poller and v2 holder files, which stay open until the process exits.
 func descriptorsSince(before, after map[string]string) (left []string) {
 	stay := holders(after)
 	for fd, target := range after {

@@ -9,8 +9,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// leakTimeout is how long goroutines may take to exit. goleak's own retries are too
-// short for a loaded machine. Only a failing run waits this long.
+// leakTimeout is how long goroutines may take to exit. goleak's own retries are
+// too short for a loaded machine. Only a failing run waits this long.
 var leakTimeout = 30 * time.Second
 
 // CheckLeaks runs the tests and returns the exit code, which is 1 if they

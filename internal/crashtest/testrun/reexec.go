@@ -37,8 +37,8 @@ func Main(m *testing.M, roles map[string]func(args []string) error) {
 	os.Exit(0)
 }
 
-// RoleCommand returns a command that runs role and is killed when the test ends. It
-// skips the test in a confined run.
+// RoleCommand returns a command that runs role and is killed when the test
+// ends. It skips the test in a confined run.
 func RoleCommand(t testing.TB, role string, args ...string) *exec.Cmd {
 	t.Helper()
 	StartsProcess(t)

@@ -63,8 +63,9 @@ func (s *mortalStore) Update(ctx context.Context, changes ...queue.Change) ([]qu
 	return s.Store.Update(ctx, changes...)
 }
 
-// CheckWorkerCrashes enqueues 20 messages, and calls run eleven times. Each call must
-// end in [RunCrashingWorker] and leave the leases of a crash ready to be reaped.
+// CheckWorkerCrashes enqueues 20 messages, and calls run eleven times. Each
+// call must end in [RunCrashingWorker] and leave the leases of a crash ready to
+// be reaped.
 func CheckWorkerCrashes(t *testing.T, store queue.Store, run func()) {
 	enqueueKind(t, store, 20, "")
 	for range rules.DefaultMaxExpiries + 1 {

@@ -12,9 +12,9 @@ import (
 // ErrAddress is returned when the server must not listen on an address.
 var ErrAddress = errors.New("invalid listen address")
 
-// ListenTCP listens on a loopback address such as 127.0.0.1:7340. Port 0 selects a
-// free port. Host names are rejected, because DNS could resolve them to
-// anything.
+// ListenTCP listens on a loopback address such as 127.0.0.1:7340. Port 0
+// selects a free port. Host names are rejected, because DNS could resolve them
+// to anything.
 func ListenTCP(address string) (net.Listener, error) {
 	at, err := netip.ParseAddrPort(address)
 	switch {

@@ -16,7 +16,7 @@ import (
 // maxSocketPath is the kernel's limit on a socket path.
 const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
-// ListenUnix listens on a ListenUnix socket with mode 0600. It holds a lock on
+// ListenUnix listens on a Unix socket with mode 0600. It holds a lock on
 // PATH.lock so that only one server can start; others get EADDRINUSE. It
 // replaces a dead server's socket but no other file. Closing the listener
 // removes its socket and lock file.

@@ -17,8 +17,8 @@ type Child struct {
 	Done  chan struct{} // closed when all output has been read
 }
 
-// StartChild runs this program with args and calls visit for each line of its stdout
-// and stderr.
+// StartChild runs this program with args and calls visit for each line of its
+// stdout and stderr.
 func StartChild(args []string, visit func(line string)) (*Child, error) {
 	path, argv, err := Self(append([]string{"holdfast"}, args...)...)
 	if err != nil {

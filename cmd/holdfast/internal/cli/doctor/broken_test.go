@@ -127,7 +127,7 @@ func TestWrongEffectsAreDetected(t *testing.T) {
 		"a replacing rename":            {func(d fsguard.Dir) fsguard.Dir { return replacesAll{d} }, "rename_no_replace", outcomeIncorrect, "", severityOK},
 		"a link that copies":            {func(d fsguard.Dir) fsguard.Dir { return copiesLinks{d} }, "hard_link", outcomeIncorrect, "", severityOK},
 		"a link that is not counted":    {func(d fsguard.Dir) fsguard.Dir { return countsOneLink{d} }, "hard_link", outcomeIncorrect, "", severityOK},
-		"case-insensitive names":        {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", severityInformational, "insensitive", severityOK},
+		"case-insensitive names":        {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", outcomeInformational, "insensitive", severityOK},
 		"create opens an existing file": {func(d fsguard.Dir) fsguard.Dir { return createsTwice{d} }, "exclusive_create", outcomeIncorrect, "", severityFail},
 		"permissive modes":              {func(d fsguard.Dir) fsguard.Dir { return opensModes{d} }, "private_modes", outcomeIncorrect, "", severityFail},
 		"non-exclusive lock":            {func(d fsguard.Dir) fsguard.Dir { return nonExclusiveLock{d} }, "file_lock", outcomeIncorrect, "", severityFail},

@@ -12,15 +12,15 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// An checkOutcome is the result of a check.
+// A checkOutcome is the result of a check.
 type checkOutcome string
 
 const (
-	outcomePassed         checkOutcome = "passed"
-	outcomeError          checkOutcome = "error"     // the call returned an error
-	outcomeIncorrect      checkOutcome = "incorrect" // the call succeeded but had the wrong effect
-	outcomeSkipped        checkOutcome = "skipped"   // Detail says why
-	severityInformational checkOutcome = "info"      // information only
+	outcomePassed        checkOutcome = "passed"
+	outcomeError         checkOutcome = "error"     // the call returned an error
+	outcomeIncorrect     checkOutcome = "incorrect" // the call succeeded but had the wrong effect
+	outcomeSkipped       checkOutcome = "skipped"   // Detail says why
+	outcomeInformational checkOutcome = "info"      // information only
 )
 
 // A checkSeverity ranks the effect of a result on a v2 store.
@@ -42,7 +42,7 @@ type checkResult struct {
 	Errno       string        `json:"errno"`  // such as EACCES; may be empty
 	Detail      string        `json:"detail"` // details; may be empty
 	Severity    checkSeverity `json:"severity"`
-	Remedy      string        `json:"remedy"` // empty if Severity is OK
+	Remedy      string        `json:"remedy"` // empty if Severity is severityOK
 }
 
 // mechanisms names the mechanisms a store would use. A field is empty if none
@@ -55,7 +55,7 @@ type mechanisms struct {
 	V1      string `json:"v1"`      // how the v1 store can claim
 }
 
-// A examReport holds the results of Examine.
+// An examReport holds the results of Examine.
 type examReport struct {
 	Dir          string        `json:"dir"`         // the requested directory
 	CheckedDir   string        `json:"checked_dir"` // Dir, or its parent if Dir does not exist
@@ -123,7 +123,7 @@ func passed() finding                 { return finding{outcome: outcomePassed} }
 func incorrect(detail string) finding { return finding{outcome: outcomeIncorrect, detail: detail} }
 
 func informational(detail string) finding {
-	return finding{outcome: severityInformational, detail: detail}
+	return finding{outcome: outcomeInformational, detail: detail}
 }
 
 func skipped(why string) finding { return finding{outcome: outcomeSkipped, detail: why} }

@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// systemMachine returns a machine for the real system. The caller sets TestStore, MinFree
-// and Skip.
+// systemMachine returns a machine for the real system. The caller sets
+// TestStore, MinFree and Skip.
 func systemMachine() machine {
 	return machine{
 		FS: fsguard.OS(), UID: uint32(os.Geteuid()), After: time.After, Boot: systemBoot,
