@@ -72,7 +72,7 @@ func (s *Store) Enqueue(ctx context.Context, id string, payload []byte) (string,
 }
 
 // writeTemp writes text to a new temporary file, syncs the file but not the
-// directory, and returns it open. It does not use Dir.WriteFile, because the npm
+// directory, and returns it open. It does not use renameio, because the npm
 // package cleans up only names that end in .tmp.
 func writeTemp(dir fsguard.Dir, prefix string, text []byte) (fsguard.File, error) {
 	file, err := dir.Create(tempName(prefix))

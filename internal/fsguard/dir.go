@@ -5,11 +5,22 @@ package fsguard
 import "slices"
 
 // An osDir is a directory of OS. It reaches names through its descriptor.
-type osDir struct{ dirHandle }
+type osDir struct {
+	dirHandle
+	parent *osDir // where it was opened, or nil for a root; may be closed
+}
 
 // newOSDir takes ownership of fd.
-func newOSDir(fd int, name string) *osDir {
-	return &osDir{dirHandle{descriptor: newDescriptor(fd, name)}}
+func newOSDir(fd int, parent *osDir, name string) *osDir {
+	return &osDir{dirHandle{descriptor: newDescriptor(fd, name)}, parent}
+}
+
+// openedPath returns the path that led to d when it was opened.
+func (d *osDir) openedPath() string {
+	if d.parent == nil {
+		return d.name
+	}
+	return join(d.parent.openedPath(), d.name)
 }
 
 // OpenDir opens name with O_NOFOLLOW and O_DIRECTORY.
@@ -24,7 +35,7 @@ func (d *osDir) OpenDir(name string) (Dir, error) {
 	if err != nil {
 		return nil, wrap(OpOpenDir, name, err)
 	}
-	return newOSDir(fd, name), nil
+	return newOSDir(fd, d, name), nil
 }
 
 // reopen opens a new description of d.

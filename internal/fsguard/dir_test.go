@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -92,7 +93,12 @@ func TestOpenDirectoryOutlivesItsPath(t *testing.T) {
 	ok(t, os.Rename(base+"/a", base+"/b"))
 	ok(t, os.Mkdir(base+"/a", 0o700)) // replacement directory
 
-	ok(t, d.WriteFile("written", []byte("x")))
+	if err := d.WriteFile("written", []byte("x")); runtime.GOOS == "linux" {
+		ok(t, err)
+	} else if err != nil { // without /proc, it cannot find the directory
+		wantErr(t, err, OpWriteFile, ErrMoved)
+		mustCreate(t, d, "written", "x")
+	}
 	mustCreate(t, d, "created", "x")
 	ok(t, d.Mkdir("dir"))
 	sub := must(d.OpenDir("dir"))(t)

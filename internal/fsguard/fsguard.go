@@ -209,7 +209,8 @@ type Dir interface {
 
 	// WriteFile atomically replaces name with a file of mode 0600. The content
 	// is durable on return, the name only after Sync. A crash may leave a
-	// temporary file named "." + name + digits.
+	// temporary file named "." + name + digits. It may return ErrMoved if the
+	// directory was renamed since it was opened.
 	WriteFile(name string, data []byte) error
 
 	// Rename atomically renames oldName over newName. It is durable after Sync

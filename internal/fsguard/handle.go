@@ -12,7 +12,8 @@ import (
 
 // ErrMoved is returned by a Dir from Paths when its path no longer refers to
 // it. If the move raced with the call, the operation may have taken effect in
-// either directory.
+// either directory. A Dir from OS returns it only from WriteFile, and only on a
+// system without /proc.
 var ErrMoved = errors.New("is no longer the directory that was opened")
 
 // dirHandle implements the methods that osDir and pathDir share.

@@ -20,7 +20,7 @@ func (osFS) OpenRoot(path string) (Dir, error) {
 	if err != nil {
 		return nil, wrap(OpOpenRoot, path, rootError(path, err))
 	}
-	return newOSDir(fd, path), nil
+	return newOSDir(fd, nil, path), nil
 }
 
 // openPath opens a directory, following symlinks. It appends "/." so that the

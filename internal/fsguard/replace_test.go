@@ -72,6 +72,29 @@ func testWriteFileOverSpecialFiles(t *testing.T, fsys FS) {
 	}
 }
 
+// WriteFile finds its directory by path, so that it works without /proc, and
+// accepts nothing else that has taken that path.
+func TestWriteFileChecksItsDirectory(t *testing.T) {
+	for _, c := range displacements {
+		t.Run(c.name, func(t *testing.T) {
+			top, base := tempDir(t, OS())
+			ok(t, top.Mkdir("at"))
+			ok(t, top.Mkdir("impostor"))
+			sub := must(top.OpenDir("at"))(t)
+			defer sub.Close()
+			d := must(sub.OpenDir("."))(t).(*osDir)
+			defer d.Close()
+			ok(t, must(d.openAsRoot(d.openedPath()))(t).Close())
+
+			ok(t, os.Rename(base+"/at", base+"/away"))
+			ok(t, c.put(base))
+			if _, err := d.openAsRoot(d.openedPath()); err != ErrMoved {
+				t.Errorf("got %v, want %v", err, ErrMoved)
+			}
+		})
+	}
+}
+
 func TestWriteFileLongName(t *testing.T) { each(t, testWriteFileLongName) }
 
 func testWriteFileLongName(t *testing.T, fsys FS) {

@@ -11,7 +11,8 @@ import (
 )
 
 // WriteFile is Dir.WriteFile implemented with the other methods of dir, so that a
-// crash or an error can fall between any two.
+// crash or an error can fall between any two. The steps are those of renameio,
+// which the real one uses: create, write, sync, close and rename.
 func WriteFile(dir fsguard.Dir, name string, data []byte) error {
 	var (
 		file fsguard.File

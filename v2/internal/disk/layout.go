@@ -76,7 +76,7 @@ func cutBoth(s, prefix, suffix string) (string, bool) {
 }
 
 // isDecimal reports whether s is 1 to 19 decimal digits: a non-negative int64, as
-// WriteFile puts at the end of a temp's name.
+// renameio puts at the end of a temp's name.
 func isDecimal(s string) bool {
 	if len(s) < 1 || len(s) > 19 {
 		return false
