@@ -208,7 +208,7 @@ func inspect(dir fsguard.Dir, name string) (fsguard.Info, error) {
 	if !exists {
 		return info, &Error{File: name, What: ErrNotFound}
 	}
-	if info.Links != 1 {
+	if !info.Plain() {
 		return info, unreadable(name, fsguard.ErrLinked)
 	}
 	return info, nil

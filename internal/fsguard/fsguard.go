@@ -91,8 +91,9 @@ type Info struct {
 	MtimeNanos int64 // last content change; programs can set it
 }
 
-// Plain reports whether the file is regular and has one link.
-func (i Info) Plain() bool { return i.Mode.IsRegular() && i.Links == 1 }
+// Plain reports whether the file is regular and has at most one link. Even lstat
+// reports no link if the name is replaced or removed during the call.
+func (i Info) Plain() bool { return i.Mode.IsRegular() && i.Links <= 1 }
 
 // A LockMode is how a lock is held.
 type LockMode int
@@ -201,6 +202,7 @@ type Dir interface {
 
 	// Open opens a regular file with one link for reading. For anything else it
 	// returns ErrSymlink, ErrNotPlain or ErrLinked. It never blocks on a FIFO.
+	// If name is replaced meanwhile, it returns the old file or the new one.
 	Open(name string) (File, error)
 
 	// OpenWrite opens a file for reading and writing, with the checks of Open.

@@ -8,10 +8,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxReopen limits retries when a file is unlinked between open and fstat, in
-// case a filesystem always reports zero links.
-const maxReopen = 100
-
 func (d *dirHandle) Open(name string) (File, error) { return d.open(name, unix.O_RDONLY) }
 
 func (d *dirHandle) OpenWrite(name string) (File, error) { return d.open(name, unix.O_RDWR) }
@@ -24,46 +20,44 @@ func (d *dirHandle) open(name string, access int) (File, error) {
 	return &osFile{newDescriptor(fd, name)}, nil
 }
 
-// openPlain opens a regular file with one link. The flags make it harmless to
-// try a symlink, FIFO or terminal; fstat then checks the type without a race.
+// openPlain opens a regular file that has no other link.
 func openPlain(dirfd int, name string, access int) (int, error) {
-	const flags = unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY | unix.O_CLOEXEC
-	for try := 0; ; try++ {
-		fd, err := retryFD(func() (int, error) {
-			return unix.Openat(dirfd, name, access|flags, 0)
-		})
-		if err != nil {
-			return -1, explain(dirfd, name, 0, err)
-		}
-		info, err := acceptPlain(fd)
-		if err == nil {
-			return fd, nil
-		}
+	fd, err := openAnyType(dirfd, name, access)
+	if err != nil {
+		return -1, explain(dirfd, name, 0, err)
+	}
+	if err := acceptPlain(fd); err != nil {
 		unix.Close(fd)
-		if replaced(info) && try < maxReopen {
-			continue
-		}
 		return -1, err
 	}
+	return fd, nil
 }
 
-// acceptPlain checks a newly opened file and makes its descriptor blocking. It
-// returns the file's Info also if the check fails.
-func acceptPlain(fd int) (Info, error) {
+// openAnyType opens name with flags that make it harmless to try a symlink, FIFO
+// or terminal.
+func openAnyType(dirfd int, name string, access int) (int, error) {
+	const flags = unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY | unix.O_CLOEXEC
+	return retryFD(func() (int, error) { return unix.Openat(dirfd, name, access|flags, 0) })
+}
+
+// acceptPlain checks a newly opened file and makes its descriptor blocking.
+func acceptPlain(fd int) error {
 	info, err := fstat(fd)
 	if err != nil {
-		return info, err
+		return err
 	}
 	if err := checkPlain(info); err != nil {
-		return info, err
+		return err
 	}
 	// Clear O_NONBLOCK to stay out of the poller, since kqueue mishandles regular
 	// files (go.dev/issue/19093). F_SETFL keeps the access mode (fcntl(2)).
 	_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, 0)
-	return info, err
+	return err
 }
 
-// checkPlain requires a regular file with one link.
+// checkPlain requires a regular file with at most one link. A file with none was
+// removed or replaced after the open. That could just as well happen after this
+// check, so it is no reason to fail or to open the name again.
 func checkPlain(info Info) error {
 	switch {
 	case info.Mode.Type() == fs.ModeSymlink:
@@ -72,14 +66,9 @@ func checkPlain(info Info) error {
 		return ErrNotPlain
 	case info.Links > 1:
 		return ErrLinked
-	case info.Links < 1:
-		return ErrNotPlain
 	}
 	return nil
 }
-
-// replaced reports whether an open regular file was removed or renamed over.
-func replaced(info Info) bool { return info.Mode.IsRegular() && info.Links == 0 }
 
 // explain maps a failed open to ErrSymlink or ErrNotPlain if name is not of
 // type want. It uses lstat because errnos vary: a symlink is ELOOP on Linux,

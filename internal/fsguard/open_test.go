@@ -109,31 +109,43 @@ func testDescriptorFlags(t *testing.T, fsys FS) {
 	}
 }
 
+// A file that is replaced between open and fstat is accepted at once, so no rate
+// of replacements can make Open fail.
+func TestOpenWhileReplaced(t *testing.T) {
+	d, path := tempDir(t, OS())
+	mustCreate(t, d, "state", "old")
+	mustCreate(t, d, "temp", "new")
+	fd := must(openAnyType(unix.AT_FDCWD, path+"/state", unix.O_RDONLY))(t)
+	ok(t, d.Rename("temp", "state"))
+	ok(t, acceptPlain(fd))
+	f := &osFile{newDescriptor(fd, "state")}
+	defer f.Close()
+	if got := string(must(ReadAll(f, 100))(t)); got != "old" {
+		t.Errorf("got %q, want old", got)
+	}
+}
+
 func TestCheckPlain(t *testing.T) {
 	tests := []struct {
-		name     string
-		mode     fs.FileMode
-		links    uint64
-		want     error
-		replaced bool
+		name  string
+		mode  fs.FileMode
+		links uint64
+		want  error
 	}{
-		{"plain", 0o600, 1, nil, false},
-		{"linked", 0o600, 2, ErrLinked, false},
-		{"unlinked", 0o600, 0, ErrNotPlain, true},
-		{"directory", fs.ModeDir, 1, ErrNotPlain, false},
-		{"removed directory", fs.ModeDir, 0, ErrNotPlain, false},
-		{"symlink", fs.ModeSymlink, 1, ErrSymlink, false},
-		{"fifo", fs.ModeNamedPipe, 1, ErrNotPlain, false},
-		{"device", fs.ModeDevice, 1, ErrNotPlain, false},
+		{"plain", 0o600, 1, nil},
+		{"linked", 0o600, 2, ErrLinked},
+		{"unlinked", 0o600, 0, nil},
+		{"directory", fs.ModeDir, 1, ErrNotPlain},
+		{"removed directory", fs.ModeDir, 0, ErrNotPlain},
+		{"symlink", fs.ModeSymlink, 1, ErrSymlink},
+		{"fifo", fs.ModeNamedPipe, 1, ErrNotPlain},
+		{"device", fs.ModeDevice, 1, ErrNotPlain},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			info := Info{Mode: tt.mode, Links: tt.links}
 			if got := checkPlain(info); got != tt.want {
 				t.Errorf("checkPlain: got %v, want %v", got, tt.want)
-			}
-			if got := replaced(info); got != tt.replaced {
-				t.Errorf("replaced: got %v, want %v", got, tt.replaced)
 			}
 			if got, want := info.Plain(), tt.want == nil; got != want {
 				t.Errorf("Plain: got %v, want %v", got, want)
