@@ -71,7 +71,7 @@ func RecreateLock(ctx context.Context, dir string, o *Options) error {
 	if err := disk.CheckComplete(root, s.dir); !errors.Is(err, ErrLockMissing) {
 		return err
 	}
-	return disk.CreateStaleLock(root)
+	return disk.CreateStaleLock(root, s.opts.AllowUnsafeRoot)
 }
 
 // Resolve reports whether the uncertain commit u happened, recovering from it

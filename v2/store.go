@@ -30,6 +30,11 @@ import (
 //
 // It implements [queue.Store], whose rules apply to its methods. Each of them
 // may also return ErrStaleLock, queue.ErrImporting, queue.ErrCorrupt or a filesystem error.
+//
+// Every transaction validates the root, the store directory and format.json. If
+// [Open] would now refuse them with this handle's options, the call changes
+// nothing and returns that error, or queue.ErrReplaced if one of them was moved,
+// removed or replaced. The handle works again once the change is undone.
 type Store struct {
 	*operations
 	link

@@ -86,7 +86,7 @@ type Info struct {
 	Links      uint64
 	Size       int64 // a hint: some filesystems report 0 for a non-empty file
 	Allocated  int64 // bytes of disk blocks
-	UID        uint32
+	UID, GID   uint32
 	CtimeNanos int64 // last inode change
 	MtimeNanos int64 // last content change; programs can set it
 }

@@ -18,6 +18,7 @@ func infoOf(st *unix.Stat_t) Info {
 		Size:       int64(st.Size),
 		Allocated:  int64(st.Blocks) * 512,
 		UID:        uint32(st.Uid),
+		GID:        uint32(st.Gid),
 		CtimeNanos: st.Ctim.Nano(),
 		MtimeNanos: st.Mtim.Nano(),
 	}

@@ -134,9 +134,14 @@ func (s *Session) NewObjectName() (string, error) {
 	return name.String(), err
 }
 
-// checkUnchanged verifies that nobody replaced a part of the store meanwhile.
+// checkUnchanged verifies that nobody replaced a part of the store meanwhile, or
+// changed it in a way that Open would refuse.
 func (s *Session) checkUnchanged(h *Handles) error {
-	if err := h.Validate(s.FS, s.Dir); err != nil {
+	lock, err := h.statLock()
+	if err != nil {
+		return err
+	}
+	if err := s.validate(h, lock); err != nil {
 		return err
 	}
 	info, err := LstatState(h)

@@ -21,7 +21,9 @@ type Handles struct {
 	Format    fsguard.File // the turnstile
 	Lock      fsguard.File // the transfer lock
 
-	RootID, NamespaceID, objectsID, formatID, LockID fsguard.Identity
+	RootID, NamespaceID, objectsID, LockID fsguard.Identity
+
+	accepted metadata // as of the last time that the store passed the checks of Open
 
 	Poisoned bool // an fsync or unlock failed: close them after this commit
 }
@@ -37,18 +39,15 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 		}
 	}()
 	var err error
-	p.Root, err = OpenRoot(fsys, dir, allowUnsafe, readOnly)
+	p.Root, p.accepted.root, err = openRoot(fsys, dir, allowUnsafe, readOnly)
 	if err != nil {
 		return nil, err
 	}
-	p.Namespace, err = OpenDir(p.Root, NamespaceDir)
-	if err != nil {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%s: %w", dir, queue.ErrNoStore)
-		}
-		return nil, err
+	p.Namespace, p.accepted.namespace, err = openNamespace(p.Root, allowUnsafe, readOnly)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s: %w", dir, queue.ErrNoStore)
 	}
-	if err := checkOwner(p.Namespace, allowUnsafe, readOnly); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	p.Format, err = OpenFile(p.Namespace.Open, FormatFile)
@@ -67,37 +66,67 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 	if err != nil {
 		return nil, err
 	}
-	for _, x := range []struct {
-		of interface{ Info() (fsguard.Info, error) }
-		to *fsguard.Identity
-	}{{p.Root, &p.RootID}, {p.Namespace, &p.NamespaceID}, {p.Objects, &p.objectsID}, {p.Format, &p.formatID}, {p.Lock, &p.LockID}} {
-		info, err := x.of.Info()
-		if err != nil {
-			return nil, err
-		}
-		*x.to = info.Identity
+	p.accepted.objects, err = p.Objects.Info()
+	if err != nil {
+		return nil, err
 	}
+	p.accepted.format, err = p.Format.Info()
+	if err != nil {
+		return nil, err
+	}
+	p.accepted.lock, err = p.Lock.Info()
+	if err != nil {
+		return nil, err
+	}
+	p.RootID = p.accepted.root.Identity
+	p.NamespaceID = p.accepted.namespace.Identity
+	p.objectsID = p.accepted.objects.Identity
+	p.LockID = p.accepted.lock.Identity
 	done = true
 	return p, nil
 }
 
 // OpenRoot opens dir and checks its filesystem type, owner and permissions.
 func OpenRoot(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (fsguard.Dir, error) {
-	root, err := fsys.OpenRoot(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s: %w: %w", dir, queue.ErrNoStore, err)
-	}
-	if err != nil {
-		return nil, AsUnsafe(err)
-	}
-	if err := checkRoot(root, dir, allowUnsafe, readOnly); err != nil {
-		return nil, errors.Join(err, root.Close())
-	}
-	return root, nil
+	root, _, err := openRoot(fsys, dir, allowUnsafe, readOnly)
+	return root, err
 }
 
-// checkRoot refuses a network filesystem and an unsafe owner or mode.
-func checkRoot(root fsguard.Dir, dir string, allowUnsafe, readOnly bool) error {
+// openRoot is like OpenRoot, and also returns the metadata that it checked.
+func openRoot(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (fsguard.Dir, fsguard.Info, error) {
+	root, err := fsys.OpenRoot(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fsguard.Info{}, fmt.Errorf("%s: %w: %w", dir, queue.ErrNoStore, err)
+	}
+	if err != nil {
+		return nil, fsguard.Info{}, AsUnsafe(err)
+	}
+	if err := checkLocal(root, dir); err != nil {
+		return nil, fsguard.Info{}, errors.Join(err, root.Close())
+	}
+	info, err := checkOwner(root, allowUnsafe, readOnly)
+	if err != nil {
+		return nil, info, errors.Join(err, root.Close())
+	}
+	return root, info, nil
+}
+
+// openNamespace opens the store directory and checks its owner and permissions.
+// It also returns the metadata that it checked.
+func openNamespace(root fsguard.Dir, allowUnsafe, readOnly bool) (fsguard.Dir, fsguard.Info, error) {
+	namespace, err := OpenDir(root, NamespaceDir)
+	if err != nil {
+		return nil, fsguard.Info{}, err
+	}
+	info, err := checkOwner(namespace, allowUnsafe, readOnly)
+	if err != nil {
+		return nil, info, errors.Join(err, namespace.Close())
+	}
+	return namespace, info, nil
+}
+
+// checkLocal refuses a network filesystem.
+func checkLocal(root fsguard.Dir, dir string) error {
 	space, err := root.Space()
 	if err != nil {
 		return err
@@ -105,26 +134,23 @@ func checkRoot(root fsguard.Dir, dir string, allowUnsafe, readOnly bool) error {
 	if space.Network {
 		return fmt.Errorf("%s is on %s, a network filesystem, where locks and syncs cannot be trusted: %w", dir, space.Type, ErrFilesystem)
 	}
-	return checkOwner(root, allowUnsafe, readOnly)
+	return nil
 }
 
-// checkOwner refuses a directory that others may write and, unless readOnly is
-// set, one that belongs to another user.
-func checkOwner(d fsguard.Dir, allowUnsafe, readOnly bool) error {
-	if allowUnsafe {
-		return nil
-	}
+// checkOwner returns the metadata of d. It refuses a directory that others may
+// write and, unless readOnly is set, one that belongs to another user.
+func checkOwner(d fsguard.Dir, allowUnsafe, readOnly bool) (fsguard.Info, error) {
 	info, err := d.Info()
-	if err != nil {
-		return err
+	if err != nil || allowUnsafe {
+		return info, err
 	}
 	if uid := uint32(os.Geteuid()); info.UID != uid && !readOnly {
-		return fmt.Errorf("%s is owned by user %d, but this process runs as user %d: %w", d.Name(), info.UID, uid, queue.ErrUnsafe)
+		return info, fmt.Errorf("%s is owned by user %d, but this process runs as user %d: %w", d.Name(), info.UID, uid, queue.ErrUnsafe)
 	}
 	if perm := info.Mode.Perm(); perm&0o022 != 0 {
-		return fmt.Errorf("%s is writable by other users (mode %04o): %w", d.Name(), perm, queue.ErrUnsafe)
+		return info, fmt.Errorf("%s is writable by other users (mode %04o): %w", d.Name(), perm, queue.ErrUnsafe)
 	}
-	return nil
+	return info, nil
 }
 
 // OpenDir opens a directory of the store.
@@ -149,37 +175,6 @@ func AsUnsafe(err error) error {
 		return fmt.Errorf("%w: %w", err, queue.ErrUnsafe)
 	}
 	return err
-}
-
-// Validate checks that every path still names the open file. The comparison is
-// exact, because an open file's inode number cannot be reused.
-func (p *Handles) Validate(fsys fsguard.FS, dir string) error {
-	info, err := fsys.Stat(dir)
-	if err := CheckIdentity(dir, info, err, p.RootID); err != nil {
-		return err
-	}
-	for _, x := range []struct {
-		in   fsguard.Dir
-		name string
-		id   fsguard.Identity
-		file bool
-	}{
-		{p.Root, NamespaceDir, p.NamespaceID, false},
-		{p.Namespace, ObjectsDir, p.objectsID, false},
-		{p.Namespace, FormatFile, p.formatID, true},
-		{p.Namespace, LockFile, p.LockID, true},
-	} {
-		info, err := x.in.Lstat(x.name)
-		if err := CheckIdentity(x.name, info, err, x.id); err != nil {
-			return err
-		}
-		if x.file {
-			if err := CheckPlain(x.name, info); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // ReopenObjects replaces the descriptor of objects/ after a failed fsync. A

@@ -20,6 +20,8 @@ type Lock struct {
 	Found   Owner // the previous owner's record
 	Stale   bool  // that record was not blank
 
+	info fsguard.Info // of the lock file, just after it was locked
+
 	Owner   Owner // ours
 	Written bool  // the lock holds a record that we must blank
 	Keep    bool  // do not blank it: the commit is uncertain
@@ -70,13 +72,11 @@ func newLock(p *Handles, mode fsguard.LockMode) (*Lock, error) {
 
 // readOwner checks that the path still names the locked file, and reads the record.
 func (t *Lock) readOwner() error {
-	info, err := t.Handles.Namespace.Lstat(LockFile)
-	if err := CheckIdentity(LockFile, info, err, t.Handles.LockID); err != nil {
+	info, err := t.Handles.statLock()
+	if err != nil {
 		return err
 	}
-	if err := CheckPlain(LockFile, info); err != nil {
-		return err
-	}
+	t.info = info
 	var buf [RecordSize + 1]byte // one byte more shows a file that is too long
 	n, err := t.Handles.Lock.ReadAt(buf[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {

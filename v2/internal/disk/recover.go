@@ -76,8 +76,8 @@ func remember(list []Outcome, o Outcome) []Outcome {
 // CreateStaleLock creates a missing lock file as needing recovery, because the
 // old one may have recorded an unfinished commit. A crash leaves no file or one
 // without a blank record, which needs recovery too.
-func CreateStaleLock(root fsguard.Dir) error {
-	space, err := OpenDir(root, NamespaceDir)
+func CreateStaleLock(root fsguard.Dir, allowUnsafe bool) error {
+	space, _, err := openNamespace(root, allowUnsafe, false)
 	if err != nil {
 		return err
 	}

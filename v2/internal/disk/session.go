@@ -49,6 +49,9 @@ type Session struct {
 
 	leftBehind atomic.Pointer[[]string] // a copy of those tokens, for LeftRecord
 
+	format       []byte    // the content of format.json, as of Open
+	formatBuffer [128]byte // longer than that, to show a file that has grown
+
 	freeing sync.WaitGroup // see freeReplacedState
 }
 
@@ -88,8 +91,12 @@ func (s *Session) Open() (err error) {
 	}
 	s.Stats.Parses.Add(1)
 	s.Cached, err = ReadUnlocked(h, s.reader)
-	if err != nil || s.ReadOnly {
+	if err != nil {
 		return err
+	}
+	s.format = EncodeFormat(s.Cached.State.Store)
+	if s.ReadOnly {
+		return nil
 	}
 	// The root never changes, so a failure here cannot hide another writer's.
 	return SyncError(h.Root.Sync())
@@ -185,10 +192,13 @@ func (s *Session) Unlock(l *Lock) {
 	}
 }
 
-// Current returns the committed state. It parses state.json only if another
-// handle has replaced it.
+// Current validates the store and returns the committed state. It parses
+// state.json only if another handle has replaced it.
 func (s *Session) Current(l *Lock) (*State, error) {
-	if err := l.Handles.Validate(s.FS, s.Dir); err != nil {
+	if err := s.validate(l.Handles, l.info); err != nil {
+		return nil, err
+	}
+	if err := s.validateFormat(l.Handles); err != nil {
 		return nil, err
 	}
 	file, err := OpenState(l.Handles)
