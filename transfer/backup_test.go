@@ -272,6 +272,9 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 	for _, engine := range []string{"file", "sqlite", "redis"} {
 		t.Run(engine, func(t *testing.T) {
+			if engine != "file" {
+				testrun.NeedFull(t, "moves 24 MB")
+			}
 			s := creator(t, engine)()
 			var peak int64
 			base := heap()

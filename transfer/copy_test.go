@@ -26,19 +26,17 @@ var (
 )
 
 func TestEveryPairOfEngines(t *testing.T) {
-	forEngines(t, func(t *testing.T, source func() store) {
-		forEngines(t, func(t *testing.T, destination func() store) {
-			from, to := fill(source()), destination()
-			r := must(copyStore(ctx, side(from), side(to), small))
-			if want := (Totals{Queues: 4, Pending: 16, Released: 2, Failed: 3, PayloadBytes: 14*59 + 5}); r.Totals != want || r.Resumed {
-				t.Errorf("got %+v, want %+v", r, want)
-			}
-			wantCopy(t, from, to)
-			if got, want := drain(to), drain(from); !slices.Equal(got, want) || len(got) != 10 {
-				t.Errorf("delivered %q, want %q", got, want)
-			}
-			wantError(t, errOf(copyStore(ctx, side(fill(source())), side(to), restart)), queue.ErrNotEmpty)
-		})
+	forPairs(t, func(t *testing.T, source, destination func() store) {
+		from, to := fill(source()), destination()
+		r := must(copyStore(ctx, side(from), side(to), small))
+		if want := (Totals{Queues: 4, Pending: 16, Released: 2, Failed: 3, PayloadBytes: 14*59 + 5}); r.Totals != want || r.Resumed {
+			t.Errorf("got %+v, want %+v", r, want)
+		}
+		wantCopy(t, from, to)
+		if got, want := drain(to), drain(from); !slices.Equal(got, want) || len(got) != 10 {
+			t.Errorf("delivered %q, want %q", got, want)
+		}
+		wantError(t, errOf(copyStore(ctx, side(fill(source())), side(to), restart)), queue.ErrNotEmpty)
 	})
 }
 
@@ -255,7 +253,7 @@ func TestUnfinishedRemovalInSource(t *testing.T) {
 
 func TestLargePayloadsGoOnePerStep(t *testing.T) {
 	sizes := []int{core.ExportBytes, rules.DefaultMaxPayloadBytes}
-	if testing.Short() || testrun.RaceDetector() {
+	if !testrun.Full() || testing.Short() || testrun.RaceDetector() {
 		sizes = sizes[:1]
 	}
 	from := memory.New(nil)

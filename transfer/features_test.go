@@ -135,19 +135,17 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 func TestFeaturesSurviveRestartAndResume(t *testing.T) {
 	other, o := memory.New(nil), Options{pageSize: 7}
 	fillFeatures(other)
-	forEngines(t, func(t *testing.T, source func() store) {
+	forPairs(t, func(t *testing.T, source, destination func() store) {
 		from := source()
 		past := fillFeatures(from)
-		forEngines(t, func(t *testing.T, destination func() store) {
-			to := destination()
-			wantError(t, errOf(copyStore(ctx, side(other), killedAfter(to, 2), Options{})), errKilled)
-			_, err := copyStore(ctx, side(from), killedAfter(to, 1), restart)
-			for runs := 0; errors.Is(err, errKilled) && runs < 100; runs++ {
-				_, err = copyStore(ctx, side(from), killedAfter(to, 1), o)
-			}
-			wantError(t, err, nil)
-			wantFeatures(t, from, to, past)
-		})
+		to := destination()
+		wantError(t, errOf(copyStore(ctx, side(other), killedAfter(to, 2), Options{})), errKilled)
+		_, err := copyStore(ctx, side(from), killedAfter(to, 1), restart)
+		for runs := 0; errors.Is(err, errKilled) && runs < 100; runs++ {
+			_, err = copyStore(ctx, side(from), killedAfter(to, 1), o)
+		}
+		wantError(t, err, nil)
+		wantFeatures(t, from, to, past)
 	})
 }
 

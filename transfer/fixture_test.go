@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/internal/filestore"
@@ -217,4 +218,19 @@ func killedAfter(s store, n int) endpoint {
 		}
 		return nil
 	})
+}
+
+// forPairs runs test for every source and destination engine. In a quick run,
+// each engine is the source of one pair and the destination of another.
+func forPairs(t *testing.T, test func(t *testing.T, source, destination func() store)) {
+	for i, from := range engines {
+		for j, to := range engines {
+			t.Run(from+" to "+to, func(t *testing.T) {
+				if j != (i+1)%len(engines) {
+					testrun.NeedFull(t, "other pairs cover both engines")
+				}
+				test(t, creator(t, from), creator(t, to))
+			})
+		}
+	}
 }

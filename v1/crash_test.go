@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -251,6 +252,9 @@ func eachRoute(t *testing.T, f func(t *testing.T, c crashScenario, route, next R
 			for _, next := range bothRoutes {
 				if next != route || c.same {
 					t.Run(fmt.Sprintf("%s/%v-then-%v", c.name, route, next), func(t *testing.T) {
+						if c.name != "load-newer" {
+							testrun.Sample(t, 3)
+						}
 						t.Parallel()
 						f(t, c, route, next)
 					})

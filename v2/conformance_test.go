@@ -13,17 +13,17 @@ import (
 	"example.com/holdfast/v2/internal/storetest"
 )
 
-func TestConformance(t *testing.T) { runConformance(t, index.DefaultConfig) }
+func TestConformance(t *testing.T) { runConformance(t, index.DefaultConfig, 2) }
 
 func TestConformanceWithTinyIndex(t *testing.T) {
 	config := index.TinyConfig
 	config.SegmentBytes = 16 << 10 // or the large cases would sync thousands of files
-	runConformance(t, config)
+	runConformance(t, config, 4)
 }
 
-func runConformance(t *testing.T, config index.Config) {
+func runConformance(t *testing.T, config index.Config, oneIn uint32) {
 	t.Parallel()
-	conformance.Run(t, engineWith(config))
+	conformance.Run(t, conformance.Sampled(oneIn, engineWith(config)))
 }
 
 func TestWorker(t *testing.T) { conformance.RunWorker(t, engineWith(index.DefaultConfig)) }

@@ -52,16 +52,20 @@ func (f *fixture) is(err, want error) {
 	}
 }
 
-func TestConformance(t *testing.T) { conformance.Run(t, engineOn(startServer(t))) }
+func TestConformance(t *testing.T) {
+	conformance.Run(t, conformance.Sampled(10, engineOn(startServer(t))))
+}
 
 // Without functions, each call runs a script that link.go has made for it.
 func TestConformanceWithoutFunctions(t *testing.T) {
 	server := startServer(t)
 	server.Must(t, "ACL", "SETUSER", "default", "-fcall")
-	conformance.RunSample(t, engineOn(server), 20)
+	conformance.RunSample(t, conformance.Sampled(4, engineOn(server)), 20)
 }
 
-func TestWorker(t *testing.T) { conformance.RunWorker(t, engineOn(startServer(t))) }
+func TestWorker(t *testing.T) {
+	conformance.RunWorker(t, conformance.Sampled(3, engineOn(startServer(t))))
+}
 
 func engineOn(server *redistest.Server) func(*testing.T) conformance.Engine {
 	return func(t *testing.T) conformance.Engine {

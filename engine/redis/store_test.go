@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -276,6 +277,7 @@ func TestTickWaitsForMemory(t *testing.T) {
 }
 
 func TestLargestFlows(t *testing.T) {
+	testrun.NeedFull(t, "repeats the tests of flows at the largest size")
 	f, ctx := newFixture(t, startServer(t)), t.Context()
 	m := put("", "").Message
 	leaf := queue.Flow{Queue: "leaves", Message: m}

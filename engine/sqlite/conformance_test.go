@@ -13,15 +13,15 @@ import (
 // The race detector slows the driver, which is translated C, about eight times.
 // Such a run gets a fixed eighth of the cases.
 func TestConformance(t *testing.T) {
-	conformance.Run(t, func(t *testing.T) conformance.Engine {
+	conformance.Run(t, conformance.Sampled(10, func(t *testing.T) conformance.Engine {
 		if testrun.RaceDetector() && !testrun.Exhaustive() && crc32.ChecksumIEEE([]byte(t.Name()))%8 != 0 {
 			t.Skip("run without the race detector")
 		}
 		return openEngine(t)
-	})
+	}))
 }
 
-func TestWorker(t *testing.T) { conformance.RunWorker(t, openEngine) }
+func TestWorker(t *testing.T) { conformance.RunWorker(t, conformance.Sampled(3, openEngine)) }
 
 func openEngine(t *testing.T) conformance.Engine {
 	clock := history.NewClock()
@@ -36,12 +36,12 @@ func TestModelWithoutCache(t *testing.T) {
 		t.Skip("makes one call at a time, and takes minutes with the race detector")
 	}
 	seed := testrun.Seed(t)
-	for run := range depth(2, 100) {
+	for run := range depth(testrun.Size(1, 2), 100) {
 		clock := history.NewClock()
 		s := newStore(t, &Options{Now: clock.Now})
 		c := history.Caller{Mix: history.Standard.With(time.Minute).Theme(seed + uint64(run)), Make: history.On(s, clock)}
 		c.Mix.Holder = "process"
-		must(t, history.CheckSequence(t.Context(), c, seed+uint64(run), 300, func() error {
+		must(t, history.CheckSequence(t.Context(), c, seed+uint64(run), testrun.Size(60, 300), func() error {
 			s.db.writer.tables = nil
 			return s.Verify(t.Context())
 		}))

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -75,7 +76,7 @@ func TestClaimCostIsIndependentOfGroups(t *testing.T) {
 		return lines
 	}
 	many := 100_000
-	if testing.Short() {
+	if !testrun.Full() || testing.Short() {
 		many = 5000
 	}
 	got := costs(many)

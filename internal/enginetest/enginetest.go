@@ -49,8 +49,15 @@ const (
 )
 
 // Differential makes the same random calls on an engine and on the memory
-// engine, and requires equal results. Odd seeds add large backlogs.
-func Differential(t *testing.T, open Open) { forSeeds(t, 2, open, differential) }
+// engine, and requires equal results. Odd seeds add large backlogs. A quick run
+// has only the calls of DifferentialSample.
+func Differential(t *testing.T, open Open) {
+	if !testrun.Full() {
+		DifferentialSample(t, open)
+		return
+	}
+	forSeeds(t, 2, open, differential)
+}
 
 // DifferentialSample runs the first third of one program without large backlogs.
 // An exhaustive run has ten whole programs, a tenth of those of Differential.
@@ -72,7 +79,7 @@ func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open,
 		runs = *runsFlag
 	case testrun.Exhaustive():
 		runs *= 50
-	case testing.Short() || testrun.RaceDetector():
+	case !testrun.Full() || testing.Short() || testrun.RaceDetector():
 		runs = runs / 2
 		first += first % 2 // skip the large backlogs
 	}

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/linearize"
 	"example.com/holdfast/queue"
@@ -101,7 +102,7 @@ func TestFeatureFaultsAreDetected(t *testing.T) {
 		if !detects(sequence) {
 			t.Errorf("not detected in a sequence: %s", fault)
 		}
-		if !detects(linearizability{BetweenCalls, linearize.Search}.check) {
+		if testrun.Full() && !detects(linearizability{BetweenCalls, linearize.Search}.check) {
 			t.Errorf("not detected in concurrent calls: %s", fault)
 		}
 	}

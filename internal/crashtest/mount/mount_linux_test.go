@@ -14,12 +14,10 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// isolate is Isolate for tests that run only with HOLDFAST_REQUIRE_ALL=1.
+// isolate is Isolate for tests that are left out of a quick run.
 func isolate(t *testing.T) bool {
 	t.Helper()
-	if !testrun.Thorough() {
-		t.Skip("mounts filesystems: runs under HOLDFAST_REQUIRE_ALL=1, as root")
-	}
+	testrun.NeedFull(t, "mounts filesystems")
 	Need(t)
 	return Isolate(t)
 }
@@ -287,9 +285,7 @@ func TestMountsAreReleased(t *testing.T) {
 		}
 		return
 	}
-	if !testrun.Thorough() {
-		t.Skip("mounts filesystems: runs under HOLDFAST_REQUIRE_ALL=1, as root")
-	}
+	testrun.NeedFull(t, "mounts filesystems")
 	Need(t)
 	for how, wantText := range map[string]string{
 		"fail":  "failed on purpose",

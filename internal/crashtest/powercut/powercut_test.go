@@ -128,6 +128,9 @@ func filesystems() []mount.Kind {
 	if *onF2FS {
 		return []mount.Kind{f2fs("fsync_mode=posix"), f2fs("fsync_mode=strict"), f2fs("fsync_mode=nobarrier")}
 	}
+	if !*full && !testrun.Full() {
+		return []mount.Kind{mount.Ext4}
+	}
 	return []mount.Kind{mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs}
 }
 

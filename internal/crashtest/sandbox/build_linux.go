@@ -14,12 +14,13 @@ import (
 // A Launcher builds binaries and runs them under the confine command.
 type Launcher struct{ goTool, path string }
 
-// NewLauncher builds confine. It skips the test unless the run is thorough, and
+// NewLauncher builds confine. It skips the test in a quick run, and
 // under the race detector, which would not affect the built binaries.
 func NewLauncher(t *testing.T) *Launcher {
 	t.Helper()
-	if testrun.RaceDetector() || !testrun.Thorough() {
-		t.Skip("rebuilds this package: runs under HOLDFAST_REQUIRE_ALL=1, without the race detector")
+	testrun.NeedFull(t, "rebuilds this package")
+	if testrun.RaceDetector() {
+		t.Skip("rebuilds this package: runs without the race detector")
 	}
 	Need(t)
 	goTool, err := exec.LookPath("go")
@@ -62,7 +63,8 @@ func (l *Launcher) Command(t *testing.T, how Confinement, path string, args ...s
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), l.path, append([]string{string(how), path}, args...)...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool {
-		return strings.HasPrefix(kv, "HOLDFAST_REQUIRE_ALL=") || strings.HasPrefix(kv, "HOLDFAST_EXHAUSTIVE=")
+		name, _, _ := strings.Cut(kv, "=")
+		return name == "HOLDFAST_REQUIRE_ALL" || name == "HOLDFAST_FULL" || name == "HOLDFAST_EXHAUSTIVE"
 	})
 	cmd.Env = append(cmd.Env, "TMPDIR="+t.TempDir())
 	if how != WithoutLinks {

@@ -7,15 +7,11 @@ import (
 	"testing"
 )
 
-// Thorough reports whether HOLDFAST_REQUIRE_ALL=1 is set, as in CI. It turns
-// Skip into a failure and enables the tests that mount filesystems or rebuild a
-// package. Use Exhaustive to choose the size of a test.
-func Thorough() bool { return os.Getenv("HOLDFAST_REQUIRE_ALL") == "1" }
-
-// Skip skips a test that lacks a prerequisite, or fails it in a thorough run.
+// Skip skips a test that lacks a prerequisite. With HOLDFAST_REQUIRE_ALL=1, as in
+// CI, it fails the test instead.
 func Skip(t testing.TB, reason string) {
 	t.Helper()
-	if Thorough() {
+	if os.Getenv("HOLDFAST_REQUIRE_ALL") == "1" {
 		t.Fatalf("may not be skipped here: %s", reason)
 	}
 	t.Skip(reason)
@@ -26,10 +22,6 @@ func RaceDetector() bool {
 	info, _ := debug.ReadBuildInfo()
 	return info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
-
-// Exhaustive reports whether HOLDFAST_EXHAUSTIVE=1 is set. Explorations then
-// visit every crash point instead of a sample.
-func Exhaustive() bool { return os.Getenv("HOLDFAST_EXHAUSTIVE") == "1" }
 
 // ConfinedEnv is the environment variable that names the seccomp filter that
 // this process was started under. See package sandbox.

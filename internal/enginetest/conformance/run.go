@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -110,6 +111,18 @@ func Run(t *testing.T, open func(t *testing.T) Engine) { RunSample(t, open, 1) }
 // unless the run is exhaustive.
 func RunSample(t *testing.T, open func(t *testing.T) Engine, step int) {
 	run(t, open, (*testing.T).Parallel, step)
+}
+
+// Sampled returns open for about one in n cases of a quick run, and skips the
+// others. It suits an engine whose rules another engine tests in full. The cases
+// that show that every field is stored always run.
+func Sampled(n uint32, open func(t *testing.T) Engine) func(t *testing.T) Engine {
+	return func(t *testing.T) Engine {
+		if !strings.Contains(t.Name(), "/fields/") {
+			testrun.Sample(t, n)
+		}
+		return open(t)
+	}
 }
 
 // RunInOrder is like Run, but runs one subtest at a time. With -failfast it

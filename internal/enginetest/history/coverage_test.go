@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // modelRules returns the argument of every call of Model.reach.
@@ -37,6 +38,7 @@ func modelRules(t *testing.T) (list []string) {
 // Histories as short as those of a linearizability check reach every rule. A long
 // sequence starts in the same way. Run with -v to see the counts.
 func TestMixesReachEveryRule(t *testing.T) {
+	testrun.NeedFull(t, "generates thousands of histories")
 	const often, limit = 3, 5000
 	all, reached := modelRules(t), map[string]int{}
 	rare := func(rule string) bool { return reached[rule] < often }

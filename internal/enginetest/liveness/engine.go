@@ -56,13 +56,17 @@ type Disk interface {
 // MinFreeBytes is the free space that a store on a [Disk] must require.
 const MinFreeBytes = 8 << 20
 
-// Run simulates the seeds from 1 to sample, or those that the flags select.
+// Run simulates the seeds from 1 to sample, or those that the flags select. A
+// quick run takes a third of the sample.
+//
 // The test must not be parallel, because Run changes GOMAXPROCS.
 func Run(t *testing.T, engine Engine, sample uint64) {
 	first := uint64(1)
 	count := sample
 	if testing.Short() || testrun.RaceDetector() {
 		count = max(sample/10, 1)
+	} else if !testrun.Full() {
+		count = max(sample/3, 1)
 	}
 	if *seedFlag != 0 {
 		first = *seedFlag

@@ -26,13 +26,5 @@ func OnFilesystems(t *testing.T, kinds []mount.Kind, run func(t *testing.T, k mo
 	}
 }
 
-// NeedThorough skips the test unless HOLDFAST_REQUIRE_ALL=1.
-func NeedThorough(t *testing.T) {
-	t.Helper()
-	if !testrun.Thorough() {
-		testrun.Skip(t, "takes seconds, and root to mount: runs under HOLDFAST_REQUIRE_ALL=1")
-	}
-}
-
 // SampleOf returns all cases in an exhaustive run, and otherwise the first.
 func SampleOf[T any](all []T) []T { return Sized(all[:1], all) }

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"runtime"
-	"runtime/debug"
 	"testing"
 	"time"
 
@@ -59,7 +58,4 @@ func Sized[T any](short, full T) T {
 var Roles = map[string]func(args []string) error{"probe the lock": probeLock}
 
 // Main runs the tests, or a role in a child process. Call it from TestMain.
-func Main(m *testing.M) {
-	debug.SetGCPercent(400) // explorations allocate much and keep little
-	testrun.Main(m, Roles)
-}
+func Main(m *testing.M) { testrun.Main(m, Roles) }

@@ -54,7 +54,12 @@ func TestDashboard(t *testing.T) {
 		if testing.Short() && name != "incident" { // it visits every view
 			continue
 		}
-		t.Run(name, func(t *testing.T) { test(newPage(t, chromium)) })
+		t.Run(name, func(t *testing.T) {
+			if name != "untrusted text" && name != "injected faults" {
+				testrun.NeedFull(t, "takes seconds in the browser")
+			}
+			test(newPage(t, chromium))
+		})
 	}
 }
 

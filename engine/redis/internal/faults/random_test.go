@@ -7,6 +7,7 @@ import (
 
 	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/internal/clock"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/linearize"
@@ -23,6 +24,7 @@ func TestLinearizable(t *testing.T) {
 func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles(t)) }
 
 func TestDifferentialWithoutFunctions(t *testing.T) {
+	testrun.NeedFull(t, "repeats TestDifferential")
 	server := redistest.Start(t, redistest.Options{})
 	server.Must(t, "ACL", "SETUSER", "default", "-fcall")
 	enginetest.DifferentialSample(t, twoHandlesOn(server))

@@ -71,6 +71,9 @@ func manyObjects(c scenario.Scenario) bool { return c.Flushes() || c.Collects }
 func TestCrash(t *testing.T) {
 	for _, c := range explored() {
 		t.Run(c.Name, func(t *testing.T) {
+			if !representative(c) {
+				testrun.Sample(t, 4)
+			}
 			t.Parallel()
 			o := explore.Options{MaxImages: 200, AfterCheck: 3}
 			if !testrun.Exhaustive() && !representative(c) {

@@ -205,6 +205,9 @@ func backupBounds(o explore.Options) explore.Options {
 	if testing.Short() || testrun.RaceDetector() {
 		o.Every = 11
 	}
+	if !testrun.Full() {
+		o.Every = max(o.Every, 47)
+	}
 	return o
 }
 

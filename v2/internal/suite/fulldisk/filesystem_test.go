@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/mount"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -76,7 +77,7 @@ var fullMargins = []int64{0, 4 << 10, 20 << 10, 64 << 10, 160 << 10, 512 << 10}
 // On a real full disk every claim can be settled, and enqueues work again once
 // there is space.
 func TestFullFilesystem(t *testing.T) {
-	storetest.NeedThorough(t)
+	testrun.NeedFull(t, "mounts filesystems")
 	var kinds []mount.Kind
 	of := map[string]fullFilesystem{}
 	for _, f := range fullFilesystems {

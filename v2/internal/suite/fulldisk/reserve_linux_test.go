@@ -41,7 +41,7 @@ func init() {
 // A store recovers, drains and collects on a filesystem without free blocks or
 // inodes, although another program takes whatever is free between two calls.
 func TestExhaustedFilesystem(t *testing.T) {
-	storetest.NeedThorough(t)
+	testrun.NeedFull(t, "mounts filesystems")
 	tmpfs, ext4 := mount.Tmpfs, mount.Ext4.Sized(32<<20)
 	tmpfs.Options = "size=16m,nr_inodes=512,mode=755"
 	ext4.Make = slices.Concat(ext4.Make, []string{"-N", "512"})

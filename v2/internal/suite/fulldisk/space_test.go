@@ -70,6 +70,9 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			storetest.SkipUnderRace(t)
+			if c.batch == 1 {
+				testrun.NeedFull(t, "makes hundreds of commits on a real disk")
+			}
 			ctx := t.Context()
 			s, dir := storetest.New(t, nil)
 			for batch := range slices.Chunk(padded(c.n, c.size), c.batch) {

@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/mount"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
@@ -55,7 +56,7 @@ var filesystemFaults = map[string][]filesystemFault{
 // A real filesystem fails before each operation of a commit. The call must
 // return the kernel's errno, and its result must match the remounted store.
 func TestFilesystemFaults(t *testing.T) {
-	storetest.NeedThorough(t)
+	testrun.NeedFull(t, "mounts filesystems")
 	kinds := []mount.Kind{mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs}
 	storetest.OnFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
 		for _, fault := range filesystemFaults[k.Name] {
@@ -227,7 +228,7 @@ func mustBeEmpty(t *testing.T, dir, name string) {
 // The backing device is temporarily full, so file fsyncs fail. The same handle
 // continues afterwards, and its commits survive a power loss.
 func TestTransientDeviceError(t *testing.T) {
-	storetest.NeedThorough(t)
+	testrun.NeedFull(t, "mounts filesystems")
 	storetest.OnFilesystems(t, []mount.Kind{mount.Ext4}, func(t *testing.T, k mount.Kind) {
 		for _, f := range storetest.SampleOf(killCasesNamed("enqueue", "ack", "claim")) {
 			t.Run(f.name, func(t *testing.T) {

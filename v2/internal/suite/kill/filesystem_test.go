@@ -14,15 +14,15 @@ import (
 )
 
 // These tests mount real filesystems and need root. Without
-// HOLDFAST_REQUIRE_ALL=1 they are skipped or use only their first filesystem.
+// HOLDFAST_FULL=1 they are skipped or use only their first filesystem.
 
 func init() {
 	roles["live on a filesystem"] = func(args []string) error { return storetest.ExerciseAPI(context.Background(), args[0]) }
 }
 
-// firstOf returns all cases in a thorough run, and otherwise the first.
+// firstOf returns all cases in a full run, and otherwise the first.
 func firstOf[T any](all ...T) []T {
-	if !testrun.Thorough() {
+	if !testrun.Full() {
 		return all[:1]
 	}
 	return all

@@ -232,6 +232,9 @@ func interBounds(scenario string) interleave.Options {
 func TestInterleave(t *testing.T) {
 	for _, scenario := range interScenarios {
 		t.Run(scenario.name, func(t *testing.T) {
+			if scenario.name != "claim-claim-consent" {
+				testrun.Sample(t, 3)
+			}
 			t.Parallel()
 			interleave.Interleave(t, scenario.interleaving(), interBounds(scenario.name))
 		})

@@ -50,7 +50,7 @@ var confinedSuites = []struct {
 }
 
 // allowedSkips lists the skip messages that are accepted under the filters.
-var allowedSkips = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1", "run by make evidence"}
+var allowedSkips = []string{"not with -short", "HOLDFAST_FULL=1", "run by make evidence"}
 
 // The tests pass under Android's seccomp filter, also with link calls trapped.
 // They are built without cgo, as for a phone, and runtime start-up is filtered too.

@@ -89,7 +89,7 @@ func TestTopInATerminal(t *testing.T) {
 	m := newTmux(t, 40, 20)
 	pidFile := filepath.Join(t.TempDir(), "pid")
 	exits := []string{"q", "TERM", "C-c", "INT"}
-	if !testrun.Thorough() || testrun.RaceDetector() {
+	if !testrun.Full() || testrun.RaceDetector() {
 		exits = exits[:2]
 	}
 	for _, out := range exits {

@@ -14,11 +14,11 @@ func TestWorkEnvironments(t *testing.T) {
 	const (
 		// The retry checks that the first attempt's daemon is gone.
 		daemon = `if [ $HOLDFAST_ATTEMPT = 1 ]; then
-			setsid sh -c 'echo $$ >pid; exec sleep 1000' & until [ -s pid ]; do :; done; exit 1
+			setsid sh -c 'echo $$ >pid; exec sleep 1000' & until [ -s pid ]; do sleep 0.01; done; exit 1
 		fi; ! kill -0 $(cat pid)`
 		// Killing the supervisor leaves the command to PID 1. kill -0 sees zombies.
 		zombie = `if [ $HOLDFAST_ATTEMPT = 1 ]; then echo $$ >pid; kill -9 $PPID; exec sleep 1000; fi
-		timeout 100 sh -c 'while kill -0 $(cat pid); do :; done'`
+		timeout 100 sh -c 'while kill -0 $(cat pid); do sleep 0.01; done'`
 	)
 	for _, c := range []struct {
 		name          string
