@@ -25,3 +25,9 @@ script job '#!/usr/bin/env python3'
 fails 2 holdfast work q -- ./job
 has 'python3: not found' out
 test "$(holdfast work q --until-idle -- sh -c 'echo $HOLDFAST_ATTEMPT')" = 1
+
+# Steps get a private socket under the prefix, even without TMPDIR.
+holdfast enqueue q 1
+script job '#!/bin/sh' 'holdfast step one -- echo "$HOLDFAST_STEPS"'
+env -u TMPDIR holdfast work q --until-idle --max-failures 1 -- ./job >out
+has ":$PREFIX/tmp/holdfast-socket-" out

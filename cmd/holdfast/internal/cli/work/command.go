@@ -54,7 +54,8 @@ type command struct {
 	mustStart    bool          // a failed start ends the worker
 	failedStarts atomic.Uint64 // since the last successful one
 
-	steps stepServer
+	socketDirs  []string // where an attempt may put its socket for steps
+	warnNoSteps sync.Once
 
 	running sync.WaitGroup
 	active  sync.Map // message ID → channel closed when its tree has ended
@@ -177,8 +178,13 @@ func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, l
 	if cmd.Timeout > 0 {
 		defer time.AfterFunc(cmd.Timeout, stopSteps).Stop()
 	}
-	steps, waitForSteps := c.steps.open(stopping)
-	defer waitForSteps()
+	steps := "" // hides the variable of an outer worker
+	if server, err := serveSteps(stopping, c.socketDirs); err != nil {
+		c.warnNoSteps.Do(func() { log.Warn(`the job cannot use "holdfast step"`, "error", err) })
+	} else {
+		steps = server.variable()
+		defer server.close()
+	}
 	defer stopSteps()
 	cmd.Env = append([]string{
 		"HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key, "HOLDFAST_GROUP=" + d.Group,

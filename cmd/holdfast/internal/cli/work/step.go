@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"syscall"
 
@@ -17,8 +16,11 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
+	"example.com/holdfast/cmd/holdfast/internal/usersocket"
 	"example.com/holdfast/internal/rules"
 )
+
+const sameUserRule = "a job that changes user cannot run steps"
 
 // StepCommand returns the step command.
 func StepCommand(sess *session.Session) *cobra.Command {
@@ -32,6 +34,9 @@ of running COMMAND. Steps may run in parallel.
 
 A job may use each NAME once; in a loop, add the index. All its steps share
 64 KiB. The message fails if a name is repeated or the output does not fit.
+
+This command must run as the worker's user, so a job that changes user cannot
+run steps. Change user inside a step instead.
 
 Exits with 0 once the step is saved, with the status of COMMAND if that fails,
 with 2 if it cannot start, and with 4 if the step was refused or not saved. Use
@@ -59,11 +64,15 @@ with 2 if it cannot start, and with 4 if the step was refused or not saved. Use
 func step(ctx context.Context, sess *session.Session, name string, argv []string, saveOutput bool) error {
 	token, address, found := strings.Cut(sess.Env(stepsVariable), ":")
 	if !found {
-		return clierr.Usagef(`a step must be part of a job under "holdfast work": $%s is not set`, stepsVariable)
+		return clierr.Usagef(`a step must be part of a job under "holdfast work": $%s is not set; %s`, stepsVariable, sameUserRule)
 	}
-	conn, err := net.Dial("unix", address)
-	if err != nil {
-		return stepError(fmt.Errorf("cannot reach the worker: %w", err))
+	conn, err := usersocket.Dial(ctx, address)
+	switch {
+	case errors.Is(err, usersocket.ErrOtherUser):
+		return clierr.With(fmt.Errorf("step %q was not run: %w; %s", name, err, sameUserRule),
+			clierr.Details{External: true, Advice: "change user inside the step: holdfast step NAME -- sudo -u USER COMMAND"})
+	case err != nil:
+		return stepError(fmt.Errorf("step %q was not run: cannot reach the worker: %w", name, err))
 	}
 	defer conn.Close()
 	in := json.NewDecoder(conn)

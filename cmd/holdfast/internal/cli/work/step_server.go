@@ -9,14 +9,15 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
 	"path/filepath"
-	"runtime"
+	"slices"
 	"sync"
 	"time"
 	"unicode/utf8"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/usersocket"
+	"example.com/holdfast/internal/android"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/worker"
 )
@@ -24,7 +25,7 @@ import (
 // "holdfast step" does not open the store. It asks the worker that runs its job to
 // call worker.Step, so shell jobs follow the same rules as Go handlers, and
 // concurrent steps cannot overwrite each other. The two exchange JSON values over
-// a Unix socket:
+// a Unix socket, after each has checked that the other runs as the same user:
 //
 //	step:    stepRequest
 //	worker:  stepReply; that is all, unless it says Run
@@ -32,7 +33,7 @@ import (
 //	worker:  stepReply
 type (
 	stepRequest struct {
-		Token string // identifies the attempt, and keeps other users out
+		Token string // identifies the attempt, in case its socket's name is used again
 		Name  string
 	}
 	stepReply struct {
@@ -53,50 +54,53 @@ const (
 	// maxStepOutput is enough to tell that output does not fit in a checkpoint.
 	maxStepOutput = rules.MaxCheckpointBytes + 1
 
-	// These limit what a client can cost before it has shown a token.
-	maxStepRead    = 2 * maxStepOutput
-	requestTimeout = time.Minute
+	// maxStepRead limits what the worker reads from one step.
+	maxStepRead = 2 * maxStepOutput
 )
 
-// A stepServer answers the steps of all the worker's jobs.
+// socketDirs lists the directories that may hold the sockets for steps, in order
+// of preference. A scheduler may leave TMPDIR unset, Termux has no /tmp, and a
+// container may be read-only except for /dev/shm.
+func socketDirs(getenv func(string) string) []string {
+	var dirs []string
+	if dir := getenv("TMPDIR"); dir != "" {
+		dirs = append(dirs, dir)
+	}
+	if prefix := android.Prefix(getenv); prefix != "" {
+		dirs = append(dirs, filepath.Join(prefix, "tmp"))
+	}
+	return slices.Compact(append(dirs, "/tmp", "/dev/shm"))
+}
+
+// A stepServer answers the steps of one attempt. Each attempt has its own socket,
+// so an idle worker has none, and cleaning the temporary directory cannot break
+// later attempts.
 type stepServer struct {
-	listener net.Listener // nil if listening failed
-
-	mu       sync.Mutex
-	attempts map[string]*stepAttempt // by token
+	ctx      context.Context // the handler's; it ends before the job is told to stop
+	token    string
+	listener *usersocket.Listener
+	serving  sync.WaitGroup
 }
 
-// A stepAttempt is a job that may run steps.
-type stepAttempt struct {
-	ctx     context.Context // the handler's; it ends before the job is told to stop
-	serving sync.WaitGroup
-}
-
-// listen starts the server. On Linux the socket has no file, so that a killed
-// worker leaves nothing behind and a full disk does not matter.
-func (s *stepServer) listen() (stop func(), err error) {
-	address := "@holdfast-steps-" + rand.Text()
-	dir := ""
-	if runtime.GOOS != "linux" && runtime.GOOS != "android" {
-		dir, err = os.MkdirTemp("", "holdfast-")
-		if err != nil {
-			return nil, err
-		}
-		address = filepath.Join(dir, "steps")
-	}
-	listener, err := net.Listen("unix", address)
+// serveSteps admits steps until ctx ends. Its socket is under one of dirs.
+func serveSteps(ctx context.Context, dirs []string) (*stepServer, error) {
+	listener, err := usersocket.Listen(dirs)
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(dir))
+		return nil, err
 	}
-	s.listener = listener
-	s.attempts = map[string]*stepAttempt{}
-	var accepting sync.WaitGroup
-	accepting.Go(s.accept)
-	return func() {
-		listener.Close()
-		accepting.Wait()
-		os.RemoveAll(dir)
-	}, nil
+	s := &stepServer{ctx: ctx, token: rand.Text(), listener: listener}
+	s.serving.Go(s.accept)
+	return s, nil
+}
+
+// variable returns the value of stepsVariable.
+func (s *stepServer) variable() string { return s.token + ":" + s.listener.Address }
+
+// close removes the socket and waits for saves in progress. The server's context
+// must have ended.
+func (s *stepServer) close() {
+	s.listener.Close()
+	s.serving.Wait()
 }
 
 func (s *stepServer) accept() {
@@ -108,64 +112,29 @@ func (s *stepServer) accept() {
 		case err != nil: // out of descriptors; the client waits in the backlog
 			time.Sleep(firstStartPause)
 		default:
-			go s.serve(conn)
+			s.serving.Go(func() { s.serve(conn) })
 		}
 	}
-}
-
-// open admits the steps of a job until ctx ends, and returns the value of
-// stepsVariable. wait must be called after that. It waits for saves in progress.
-func (s *stepServer) open(ctx context.Context) (value string, wait func()) {
-	if s.listener == nil {
-		return "", func() {}
-	}
-	token := rand.Text()
-	a := &stepAttempt{ctx: ctx}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.attempts[token] = a
-	return token + ":" + s.listener.Addr().String(), func() {
-		s.mu.Lock()
-		delete(s.attempts, token)
-		s.mu.Unlock()
-		a.serving.Wait()
-	}
-}
-
-// join returns the attempt with a token, or nil. The caller must call
-// serving.Done.
-func (s *stepServer) join(token string) *stepAttempt {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	a := s.attempts[token]
-	if a != nil {
-		a.serving.Add(1)
-	}
-	return a
 }
 
 // serve runs one step. It ignores write errors: a client that has gone sends no
 // report, and has no use for a reply.
 func (s *stepServer) serve(conn net.Conn) {
 	defer conn.Close()
+	defer context.AfterFunc(s.ctx, func() { conn.SetDeadline(time.Now().Add(time.Second)) })()
 	in := json.NewDecoder(io.LimitReader(conn, maxStepRead))
 	out := json.NewEncoder(conn)
 	var request stepRequest
-	conn.SetDeadline(time.Now().Add(requestTimeout))
 	if in.Decode(&request) != nil {
 		return
 	}
-	a := s.join(request.Token)
-	if a == nil {
+	if request.Token != s.token {
 		out.Encode(stepReply{Error: "the attempt has ended"})
 		return
 	}
-	defer a.serving.Done()
-	conn.SetDeadline(time.Time{})
-	defer context.AfterFunc(a.ctx, func() { conn.SetDeadline(time.Now().Add(time.Second)) })()
 
 	ran := false
-	output, err := worker.Step(a.ctx, request.Name, func(ctx context.Context) (stepOutput, error) {
+	output, err := worker.Step(s.ctx, request.Name, func(ctx context.Context) (stepOutput, error) {
 		ran = true
 		out.Encode(stepReply{Run: true})
 		var report stepReport

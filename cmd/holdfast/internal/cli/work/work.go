@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
+	"example.com/holdfast/cmd/holdfast/internal/usersocket"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -182,13 +183,12 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 		},
 		env: []string{"HOLDFAST_STORE=" + sess.URL.Raw(), "HOLDFAST_DIR=" + sess.Dir, "HOLDFAST_LEASE=" + w.options.Lease.String()},
 		log: log, drain: w.drain, result: w.result, kinds: w.kinds,
-		maxDelay:  cmp.Or(w.options.Retry.Max, max(w.options.Retry.Base, rules.DefaultMaxDelay)),
-		mustStart: w.untilComplete || w.untilIdle,
+		maxDelay:   cmp.Or(w.options.Retry.Max, max(w.options.Retry.Base, rules.DefaultMaxDelay)),
+		mustStart:  w.untilComplete || w.untilIdle,
+		socketDirs: socketDirs(os.Getenv),
 	}
-	if stop, err := c.steps.listen(); err != nil {
-		log.Warn(`jobs cannot use "holdfast step"`, "error", err)
-	} else {
-		defer stop()
+	for _, dir := range c.socketDirs {
+		usersocket.RemoveAbandoned(dir)
 	}
 	options := sess.Options()
 	if w.recover {
