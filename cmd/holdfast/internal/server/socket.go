@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"example.com/holdfast/cmd/holdfast/internal/usersocket"
 )
 
 // maxSocketPath is the kernel's limit on a socket path.
@@ -140,8 +142,22 @@ func DialUnix(path string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if owner, ok := info.Sys().(*syscall.Stat_t); ok && int(owner.Uid) != os.Geteuid() {
+	if !ownedBy(info, os.Geteuid()) {
 		return nil, fmt.Errorf("%s belongs to another user", path)
 	}
-	return net.Dial("unix", path)
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: path})
+	if err != nil {
+		return nil, err
+	}
+	// The file may have been replaced since it was examined.
+	if err := usersocket.CheckPeer(conn); err != nil {
+		conn.Close()
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return conn, nil
+}
+
+// ownedBy reports whether a file belongs to the user with the given ID.
+func ownedBy(info fs.FileInfo, uid int) bool {
+	return info.Sys().(*syscall.Stat_t).Uid == uint32(uid)
 }

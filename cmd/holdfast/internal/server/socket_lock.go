@@ -38,6 +38,8 @@ func holdLock(f *os.File, name string) (bool, error) {
 		return false, err
 	case !info.Mode().IsRegular() || info.Size() > 0:
 		return false, fmt.Errorf("%s exists and is not a server's lock file: %w", name, ErrAddress)
+	case !ownedBy(info, os.Geteuid()): // its owner could remove it and so undo the lock
+		return false, fmt.Errorf("%s belongs to another user; choose a directory that only you can write to: %w", name, ErrAddress)
 	}
 	for err = syscall.EINTR; err == syscall.EINTR; {
 		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)

@@ -55,8 +55,7 @@ func makeToken(name string) (string, error) {
 
 // ReadToken is like [Token], but does not create the file.
 func ReadToken(name string) (string, error) {
-	// O_NONBLOCK keeps a FIFO at this path from blocking the open.
-	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	f, err := openToken(name)
 	if err != nil {
 		return "", err
 	}
@@ -65,13 +64,12 @@ func ReadToken(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	owner, ok := info.Sys().(*syscall.Stat_t)
 	switch {
 	case !info.Mode().IsRegular():
 		return "", errors.New("not a regular file")
 	case info.Mode().Perm()&0o077 != 0:
 		return "", fmt.Errorf("other users can access the token file (mode %04o); delete it to get a new token, or chmod 600 it", info.Mode().Perm())
-	case ok && int(owner.Uid) != os.Geteuid():
+	case !ownedBy(info, os.Geteuid()):
 		return "", errors.New("the token file belongs to another user")
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxToken+2))
@@ -88,6 +86,24 @@ func ReadToken(name string) (string, error) {
 		}
 	}
 	return token, nil
+}
+
+// openToken follows a symbolic link only if the current user or root made it.
+// Another user's link could lead to a file of ours whose contents they know, such
+// as the read-only token.
+func openToken(name string) (*os.File, error) {
+	// O_NONBLOCK keeps a FIFO at this path from blocking the open.
+	const flags = os.O_RDONLY | syscall.O_NONBLOCK
+	info, err := os.Lstat(name)
+	switch {
+	case err != nil:
+		return nil, err
+	case info.Mode().Type() != fs.ModeSymlink:
+		return os.OpenFile(name, flags|syscall.O_NOFOLLOW, 0)
+	case !ownedBy(info, os.Geteuid()) && !ownedBy(info, 0):
+		return nil, errors.New("the token file is a symbolic link that belongs to another user")
+	}
+	return os.OpenFile(name, flags, 0)
 }
 
 func writeToken(f *os.File, token string) error {
