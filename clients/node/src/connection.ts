@@ -1,5 +1,7 @@
+import { lstatSync, statSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
+import { dirname } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -8,7 +10,10 @@ import { checkRange, HoldfastError, isTransient } from "./errors.js";
 
 /** Says how to reach the server. Set either `socketPath` or `url`. */
 export interface ClientOptions {
-  /** The Unix socket of `holdfast serve`. Prefer it on the same machine. */
+  /**
+   * The Unix socket of `holdfast serve`. Prefer it on the same machine. It must
+   * belong to this user, to root or to the owner of its directory.
+   */
   socketPath?: string;
 
   /** The server's address with its path prefix, such as "https://example.com/jobs/". */
@@ -87,6 +92,11 @@ export class Connection {
 
   async #call(route: string, url: URL, body: string | undefined, signal?: AbortSignal): Promise<unknown> {
     signal?.throwIfAborted();
+    try {
+      if (this.#socketPath) checkOwner(this.#socketPath);
+    } catch (cause) {
+      throw new HoldfastError("unreachable", `${route}: ${(cause as Error).message}`, { uncertain: false, cause });
+    }
     const request = this.#protocol.request(url, {
       method: body === undefined ? "GET" : "POST",
       headers: this.#headers,
@@ -120,6 +130,18 @@ export class Connection {
       .finally(() => signal?.removeEventListener("abort", abort));
     return decode(route, status, content);
   }
+}
+
+/**
+ * Throws unless the socket exists and has a trusted owner. While the server is
+ * down, any user could listen at its path in a directory such as /tmp, and collect
+ * the token. Node cannot ask the kernel who is at the other end of a connection.
+ */
+function checkOwner(socketPath: string): void {
+  if (!process.geteuid) return; // Windows
+  const { uid } = lstatSync(socketPath);
+  if (uid === process.geteuid() || uid === 0 || uid === statSync(dirname(socketPath)).uid) return;
+  throw new Error(`${socketPath} belongs to another user (uid ${uid})`);
 }
 
 /**

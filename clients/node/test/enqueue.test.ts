@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { lchownSync } from "node:fs";
 
 import { Client, Fail, type HoldfastError, type Message } from "holdfast-client";
 
@@ -55,6 +56,13 @@ serverTest("errors are typed, and invalid input changes nothing", async (f) => {
   await assert.rejects(f.client.enqueue("q", { payload: 1 }, { signal: AbortSignal.timeout(100) }), {
     name: "TimeoutError",
   });
+});
+
+serverTest("nothing is sent to another user's socket", async (f) => {
+  if (process.geteuid?.() !== 0) return; // only root can give a file away
+  lchownSync(f.socketPath, 65534, 65534);
+  const client = new Client({ socketPath: f.socketPath, token: f.token, retryMs: 0 });
+  await assert.rejects(client.enqueue("q", { payload: 1 }), { message: /belongs to another user/, uncertain: false });
 });
 
 serverTest("enqueueAndWait knows an outcome that came before the wait", async (f) => {
