@@ -124,10 +124,8 @@ man: ## write the manual pages into dist/man
 	mkdir -p dist/man
 	$(GO) run ./cmd/holdfast tree | $(GO) -C internal/tools/mandoc run . -date $$(date -u +%Y-%m-%d) $(CURDIR)/dist/man
 
-golden: ## write the golden stores of VERSION, unless that has been tagged (needs a Redis or Valkey server)
-	@test -n "$(VERSION)" || { echo "give the next release, as in: make golden VERSION=0.1.0"; exit 2; }
-	@tag=$$(git tag --list "v$(VERSION)") && test -z "$$tag" || { echo "the stores of a release must not change"; exit 1; }
-	rm -rf "testdata/golden/$(VERSION)"
+golden: ## write the golden stores of VERSION, unless that has been released (needs a Redis or Valkey server)
+	@test -n "$(VERSION)" || { echo "give the next release, as in: make golden VERSION=0.2.0"; exit 2; }
 	HOLDFAST_REQUIRE_ALL=1 $(GO) test ./v2/internal/suite/golden -run TestWriteRelease -release "$(VERSION)"
 	$(GO) test ./v2/internal/suite/golden -count=1
 

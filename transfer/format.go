@@ -11,7 +11,7 @@ import (
 
 // This is the backup format, which docs/format-backup.md specifies:
 //
-//	holdfast-backup 1
+//	holdfast-backup 2
 //	SUM {"store":…,"taken":…}
 //	SUM {"key":…,"value":…}     once per record,
 //	PAYLOAD                     followed by the payloads of its messages
@@ -22,7 +22,11 @@ import (
 
 const (
 	magic     = "holdfast-backup "
-	firstLine = magic + "1"
+	firstLine = magic + "2"
+
+	// firstLineOfVersion1 starts a backup of release 0.1.0, which differs only in
+	// that its records have fewer fields.
+	firstLineOfVersion1 = magic + "1"
 
 	sumLength = 16      // hexadecimal digits
 	maxLine   = 4 << 20 // bytes, including the sum and the newline

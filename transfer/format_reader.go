@@ -28,10 +28,10 @@ type backupReader struct {
 	start  int64 // of the last line
 }
 
-// newBackupReader reads the header. For another version of the format, the
+// newBackupReader reads the header. For an unknown version of the format, the
 // error also matches queue.ErrVersion.
 func newBackupReader(from io.Reader) (*backupReader, error) {
-	r := &backupReader{r: bufio.NewReaderSize(from, 64<<10), sum: firstLine}
+	r := &backupReader{r: bufio.NewReaderSize(from, 64<<10)}
 	begin, err := r.r.Peek(len(magic))
 	if err != nil && err != io.EOF {
 		return nil, err
@@ -46,10 +46,11 @@ func newBackupReader(from io.Reader) (*backupReader, error) {
 	if _, err := strconv.ParseUint(string(first[len(magic):]), 10, 32); err != nil {
 		return nil, r.bad("its first line does not end with a version number")
 	}
-	if string(first) != firstLine {
+	if string(first) != firstLine && string(first) != firstLineOfVersion1 {
 		return nil, fmt.Errorf("%w: it has version %.20q; restore it with the release that wrote it, or a later one: %w",
 			ErrBackup, first[len(magic):], queue.ErrVersion)
 	}
+	r.sum = string(first)
 	if err := r.readJSON(&r.Header); err != nil {
 		return nil, err
 	}

@@ -105,7 +105,7 @@ func TestEveryChangeIsDetected(t *testing.T) {
 }
 
 func TestOtherVersion(t *testing.T) {
-	_, err := newBackupReader(strings.NewReader("holdfast-backup 2\n"))
+	_, err := newBackupReader(strings.NewReader("holdfast-backup 3\n"))
 	if !errors.Is(err, queue.ErrVersion) || !errors.Is(err, ErrBackup) {
 		t.Errorf("got %v", err)
 	}

@@ -49,7 +49,7 @@
 //
 // holdfast:{NAME}:records is a hash. lua/record.lua defines its MessagePack values.
 //
-//	format                 the text "holdfast 4"
+//	format                 "holdfast 5"; "holdfast 4" until the first commit to a store of 0.1.0
 //	header                 store ID, creation time, revision, fence, sizes of the keys
 //	queue QUEUE            settings, counts and counters
 //	slot QUEUE ID          the pending and the claimed generation

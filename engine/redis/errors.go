@@ -40,7 +40,7 @@ var refusals = sync.OnceValue(func() map[string]any {
 // firstFormat is the number in the format of release 0.1.0.
 const firstFormat = 4
 
-// unknownFormat explains why the script, which reads want, refuses the format got.
+// unknownFormat explains why the script, which reads up to want, refuses the format got.
 func unknownFormat(got, want string) error {
 	number := func(format string) (int64, error) {
 		return strconv.ParseInt(strings.TrimPrefix(format, "holdfast "), 10, 64)

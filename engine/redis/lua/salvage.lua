@@ -55,13 +55,13 @@ function calls.salvageState()
   local fields = hashCall('HMGET', RECORDS, 'format', 'header') or {}
   if not keysPresent() then refuse('noStore') end
   local versioned = fields[1] and find(fields[1], '^holdfast %d+$')
-  if versioned and fields[1] ~= FORMAT then refuse('unknownFormat', sub(fields[1], 1, 40), FORMAT) end
+  if versioned and not READABLE[fields[1]] then refuse('unknownFormat', sub(fields[1], 1, 40), FORMAT) end
   local ok, h = pcall(decodeWith, plainRecord, fields[2])
   if not (ok and type(h.ID) == 'string' and type(h.Records) == 'number' and type(h.Fence) == 'number') then h = NONE end
   if not versioned and not h.ID and not hashCall('HLEN', PAYLOADS) then refuse('foreign') end
   if h.Marker then refuse('copying') end
   return {
-    Header = fields[2], ID = h.ID, Fence = h.Fence, HasFormat = fields[1] == FORMAT,
+    Header = fields[2], ID = h.ID, Fence = h.Fence, HasFormat = READABLE[fields[1]],
     Records = hashCall('HLEN', RECORDS), WantRecords = h.Records,
     IndexChanged = h.ID and redis.pcall('ZCARD', INDEX) ~= h.Entries,
   }

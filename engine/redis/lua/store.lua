@@ -73,7 +73,7 @@ return function(keys, args)
     now = now, micros = 999, -- now is rounded down, and no delay may end early
     events = {}, payloads = {}, payloadNames = {},
     -- Declaring these saves growing the table.
-    header = nil, fetched = nil, previous = nil, queues = nil, tokens = nil, tokenPrefix = nil,
+    format = nil, header = nil, fetched = nil, previous = nil, queues = nil, tokens = nil, tokenPrefix = nil,
     promoted = 0, delivered = 0, bytes = 0,
   }, inherit)
   if args[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(args[3]) end

@@ -1,7 +1,10 @@
 -- Records and payloads, and the commit. doc.go describes the three keys.
 
 local RECORDS, PAYLOADS -- their keys
-local FORMAT = 'holdfast 4'
+
+-- Commits write FORMAT. The records of every format since release 0.1.0 are readable.
+local FORMAT = 'holdfast 5'
+local READABLE = {['holdfast 4'] = true, [FORMAT] = true}
 
 -- In these tables, false means that there is no value.
 local stored, written, kinds -- records by key
@@ -88,13 +91,13 @@ function tx.begin()
     if tx.storeID ~= '' then refuse('vanished') end
     refuse(keysPresent() and 'foreign' or 'noStore')
   end
-  if fields[1] ~= FORMAT then refuse('unknownFormat', sub(fields[1], 1, 40), FORMAT) end
+  if not READABLE[fields[1]] then refuse('unknownFormat', sub(fields[1], 1, 40), FORMAT) end
   local h = decode(plainRecord, 'header', fields[2])
   if tx.storeID ~= '' and tx.storeID ~= h.ID then refuse('vanished') end
   expect(h.Records, 'HLEN', RECORDS)
   expect(h.Entries, 'ZCARD', INDEX)
   expect(1, 'HEXISTS', PAYLOADS, marker(h.ID)) -- one lost payload fails only its message
-  tx.header, tx.fetched = h, fields[3]
+  tx.format, tx.header, tx.fetched = fields[1], h, fields[3]
 end
 
 -- create takes the place of begin for a new store.
@@ -153,7 +156,7 @@ function tx.commit()
   h.Entries, h.Payloads = h.Entries + #add / 2 - #remove, h.Payloads + #putPayloads / 2 - #deletePayloads
   lastData.header = cmsgpack.pack(h)
   append(put, 'header', lastData.header)
-  if h.Revision == 0 then append(put, 'format', FORMAT) end
+  if tx.format ~= FORMAT then append(put, 'format', FORMAT) end -- creates or upgrades the store
 
   requirePermission('HSET', PAYLOADS, putPayloads)
   requirePermission('ZADD', INDEX, add)

@@ -29,10 +29,11 @@ const (
 	protocol = "fs-safe-json-queue"
 	version  = 2
 
-	// indexFeature is required in every state. Its number is the version of the
-	// layout, which was firstLayout in release 0.1.0.
-	indexFeature = "index-5"
-	firstLayout  = 5
+	// Every state has the one feature index-N, where N is the version of the
+	// layout. Commits write currentLayout. Release 0.1.0 wrote firstLayout, and all
+	// layouts since then are readable.
+	currentLayout = 6
+	firstLayout   = 5
 
 	recordsStart = `,"records":[` + "\n"
 	trailerStart = `],"sum":`
@@ -90,7 +91,7 @@ func DecodeFormat(text []byte) (Token, error) {
 // StateHead returns the first bytes of the state's file. They identify it.
 func StateHead(st *State) []byte {
 	return fmt.Appendf(nil, `{"commit":"%s","protocol":"%s","version":%d,"store":"%s","revision":"%d","features":["%s"],`,
-		st.Commit, protocol, version, st.Store, st.Revision, indexFeature)
+		st.Commit, protocol, version, st.Store, st.Revision, indexFeature(st.layout()))
 }
 
 // StateTrailer returns the last line of a state.json that starts with body.
@@ -115,7 +116,8 @@ func CutTrailer(text []byte) (body []byte, sum uint32, found bool) {
 func EncodeState(buf []byte, st *State) ([]byte, error) {
 	h := header{
 		Commit: st.Commit, identity: identity{protocol, version, st.Store}, Revision: st.Revision,
-		Features: []string{indexFeature}, Settings: st.Settings, Recoveries: st.Recoveries, Resolved: st.Resolved, Levels: st.Tree.Levels(),
+		Features: []string{indexFeature(st.layout())}, Settings: st.Settings,
+		Recoveries: st.Recoveries, Resolved: st.Resolved, Levels: st.Tree.Levels(),
 	}
 	text := append(buf[:0], bytes.TrimSuffix(mustMarshal(h), []byte("}"))...)
 	text, err := st.Tree.AppendBuffer(append(text, recordsStart...))
@@ -146,6 +148,9 @@ func parseState(text []byte, r *index.Reader) (*State, error) {
 		return nil, err
 	}
 	st := &State{Commit: h.Commit, Store: h.Store, Revision: h.Revision, Settings: h.Settings, Recoveries: h.Recoveries, Resolved: h.Resolved}
+	if layout := layoutOf(h.Features); firstLayout <= layout && layout < currentLayout {
+		st.earlierLayout = layout
+	}
 	switch {
 	case string(text[end:]) != StateTrailer(text[:end], st.Commit):
 		return nil, errors.New("the checksum or the final commit token does not match")
@@ -184,7 +189,8 @@ func diagnose(file string, text []byte, cause error) error {
 		e.Reason = "the checksum does not match"
 		return e
 	}
-	unknown := slices.IndexFunc(found.Features, func(f string) bool { return f != indexFeature })
+	layout := layoutOf(found.Features)
+	unknown := slices.IndexFunc(found.Features, func(f string) bool { return f != indexFeature(layout) })
 	switch {
 	case found.Protocol != protocol:
 		e.Reason = fmt.Sprintf("protocol %.64q is not %q", found.Protocol, protocol)
@@ -194,9 +200,9 @@ func diagnose(file string, text []byte, cause error) error {
 		if file == FormatFile { // it has no checksum
 			e.Reason += ". If no other release has used this store, the file is damaged: run holdfast salvage"
 		}
-	case found.Features != nil && !slices.Contains(found.Features, indexFeature):
+	case found.Features != nil && (layout < firstLayout || layout > currentLayout):
 		e.Err = queue.ErrVersion
-		e.Reason = rules.FormatReason("index layout", layoutOf(found.Features...), firstLayout, layoutOf(indexFeature))
+		e.Reason = rules.FormatReason("index layout", layout, firstLayout, currentLayout)
 	case unknown >= 0:
 		e.Err = queue.ErrVersion
 		e.Reason = fmt.Sprintf("feature %.64q is not supported; use a newer program", found.Features[unknown])
@@ -204,9 +210,12 @@ func diagnose(file string, text []byte, cause error) error {
 	return e
 }
 
+// indexFeature returns the feature that names a layout.
+func indexFeature(layout int64) string { return "index-" + strconv.FormatInt(layout, 10) }
+
 // layoutOf returns the number in the feature index-N. The earliest layouts have
 // none, and count as 0.
-func layoutOf(features ...string) (n int64) {
+func layoutOf(features []string) (n int64) {
 	for _, f := range features {
 		if _, err := fmt.Sscanf(f, "index-%d", &n); err == nil {
 			break

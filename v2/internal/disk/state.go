@@ -3,6 +3,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -24,7 +25,13 @@ type State struct {
 	Recoveries uint64
 	Resolved   []Outcome
 	Tree       *index.Tree // the records of package core
+
+	// earlierLayout is the layout of a state that an earlier release wrote, or 0.
+	earlierLayout int64
 }
+
+// layout returns the version of the layout that the state's file has.
+func (st *State) layout() int64 { return cmp.Or(st.earlierLayout, currentLayout) }
 
 var (
 	_ core.Undoer    = (*index.Tree)(nil)
@@ -41,9 +48,11 @@ type Outcome struct {
 // MaxResolved is the number of outcomes that a state keeps.
 const MaxResolved = 64
 
-// Next returns a copy of st for the following revision.
+// Next returns a copy of st for the following revision. That has the current
+// layout, so the first commit upgrades the store of an earlier release.
 func (st *State) Next(commit Token) *State {
 	next := *st
+	next.earlierLayout = 0
 	next.Commit = commit
 	next.Revision = st.Revision + 1
 	next.Tree = st.Tree.Clone()

@@ -3,6 +3,7 @@ package tables
 import (
 	"embed"
 	"fmt"
+	"strings"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/rules"
@@ -59,16 +60,15 @@ func (s Schema) Require(version int64) error {
 
 // Create creates the tables of an empty store.
 func (s Schema) Create(c Conn, id, marker string, now core.Instant) error {
-	if err := c.Script(s[0]); err != nil {
-		return err
+	for _, script := range s {
+		if err := c.Script(script); err != nil {
+			return err
+		}
 	}
 	created := core.CreatedRecord(now).Value.(int64)
 	_, err := c.Exec("INSERT INTO holdfast_store (id, version, created, copying) VALUES (?, ?, ?, ?)",
-		&id, new(int64(firstVersion)), &created, &marker)
-	if err != nil {
-		return err
-	}
-	return s.Upgrade(c, firstVersion)
+		&id, new(s.Version()), &created, &marker)
+	return err
 }
 
 // Upgrade runs the migrations after version, which s must support. The caller
@@ -85,4 +85,31 @@ func (s Schema) Upgrade(c Conn, version int64) error {
 		}
 	}
 	return nil
+}
+
+// selectList returns the columns of t for a query of a store that has an earlier
+// schema. A zero value stands for each column that a migration would add.
+func (t *table) selectList(c Conn) (string, error) {
+	var name string
+	stored := map[string]bool{}
+	err := c.Query("SELECT lower(name) FROM pragma_table_info(?)", []any{&t.name}, []any{&name}, func() bool {
+		stored[name] = true
+		return true
+	})
+	if err != nil {
+		return "", err
+	}
+	list := make([]string, len(t.defaults))
+	for i, column := range t.defaults {
+		_, isText := column.value.(*string)
+		switch {
+		case stored[column.name]:
+			list[i] = column.name
+		case isText:
+			list[i] = "''"
+		default:
+			list[i] = "0"
+		}
+	}
+	return strings.Join(list, ", "), nil
 }

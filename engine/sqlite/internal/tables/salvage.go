@@ -21,8 +21,9 @@ import (
 // It takes records only from the tables. An index serves to find the rows
 // between two damaged pages, and to name those that are lost.
 type Salvager struct {
-	conn   Conn
-	header Header // zero if it is unreadable
+	conn    Conn
+	header  Header // zero if it is unreadable
+	earlier bool   // the schema may be that of an earlier release
 
 	records  map[string]any
 	unknown  [][2]string // key ranges in which a record may be missing
@@ -31,8 +32,8 @@ type Salvager struct {
 	altered  map[int64]bool // payload IDs
 }
 
-// NewSalvager returns a Salvager for a store that has the version of s, or whose
-// version is unreadable.
+// NewSalvager returns a Salvager for a store whose version s supports, or whose
+// version is unreadable. It does not upgrade the store.
 func (s Schema) NewSalvager(c Conn) (*Salvager, error) {
 	if _, err := objectNames(c); err != nil {
 		if text := err.Error(); strings.Contains(text, "unable to open database file") || strings.Contains(text, "readonly database") {
@@ -47,10 +48,10 @@ func (s Schema) NewSalvager(c Conn) (*Salvager, error) {
 		return nil, err
 	case version == 0:
 		return nil, queue.ErrNoStore
-	case version != s.Version():
-		return nil, s.Require(version)
+	case s.Supports(version) != nil:
+		return nil, s.Supports(version)
 	}
-	return &Salvager{conn: c, records: map[string]any{}, altered: map[int64]bool{}}, nil
+	return &Salvager{conn: c, earlier: version != s.Version(), records: map[string]any{}, altered: map[int64]bool{}}, nil
 }
 
 func damaged(err error) bool { return errors.Is(err, queue.ErrCorrupt) }
@@ -130,10 +131,18 @@ func (s *Salvager) lose(from, to, format string, args ...any) {
 type tableReader struct {
 	*Salvager
 	salvagedTable
-	seen map[string]bool // by primaryKey
+	seen     map[string]bool // by primaryKey
+	selected string          // what a query selects to get a whole row
 }
 
-func (r *tableReader) read() error {
+func (r *tableReader) read() (err error) {
+	r.selected = join(r.defaults, "", ", ")
+	if r.earlier {
+		r.selected, err = r.selectList(r.conn)
+		if err != nil {
+			return err
+		}
+	}
 	tableErr := r.readRows("ORDER BY " + r.order)
 	if damaged(tableErr) {
 		err := r.readRows("ORDER BY " + strings.ReplaceAll(r.order, ",", " DESC,") + " DESC")
@@ -203,7 +212,7 @@ func (r *tableReader) lookUp(want row) error {
 
 // readRows keeps the selected rows that it has not seen before.
 func (r *tableReader) readRows(clause string, args ...any) error {
-	query := "SELECT " + join(r.defaults, "", ", ") + " FROM " + r.name + " " + clause
+	query := "SELECT " + r.selected + " FROM " + r.name + " " + clause
 	return r.queryText(query, args, len(r.defaults), func(texts [][]byte) {
 		if id := primaryKey(texts[:r.keys]); !r.seen[id] {
 			r.seen[id] = true

@@ -3,7 +3,6 @@
 package golden
 
 import (
-	"cmp"
 	"database/sql"
 	"fmt"
 	"os"
@@ -151,12 +150,7 @@ func TestLatestStoreHasEveryField(t *testing.T) {
 
 // latest returns the directory of the highest version.
 func latest(t *testing.T) string {
-	number := func(dir string) (n [3]int) {
-		must(fmt.Sscanf(filepath.Base(dir), "%d.%d.%d", &n[0], &n[1], &n[2]))
-		return n
-	}
 	return slices.MaxFunc(releases(t), func(a, b string) int {
-		x, y := number(a), number(b)
-		return cmp.Or(x[0]-y[0], x[1]-y[1], x[2]-y[2])
+		return slices.Compare(parseVersion(filepath.Base(a)), parseVersion(filepath.Base(b)))
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -89,11 +90,18 @@ type engine struct {
 	// create returns a new store, and a function that saves it.
 	create func(*testing.T, *testClock) (s queue.Store, save func(dir string))
 
-	// open opens a copy of a saved store.
-	open func(t *testing.T, dir string, c *testClock) queue.Store
+	// load copies a saved store. It returns the URL of the copy, and a function
+	// that reads its format version.
+	load func(t *testing.T, dir string) (url string, version func() string)
 }
 
-var engines = []engine{{"file", createFile, openFile}, {"sqlite", createSQLite, openSQLite}, {"redis", createRedis, openRedis}}
+// open opens a copy of a saved store.
+func (e engine) open(t *testing.T, dir string, c *testClock) queue.Store {
+	url, _ := e.load(t, dir)
+	return open(t, url, c)
+}
+
+var engines = []engine{{"file", createFile, loadFile}, {"sqlite", createSQLite, loadSQLite}, {"redis", createRedis, loadRedis}}
 
 var importToken = storetest.NamedToken("import")
 
@@ -136,8 +144,17 @@ func dropGarbage(t *testing.T, s *holdfast.Store, namespace string) {
 	}
 }
 
+func loadFile(t *testing.T, dir string) (url string, version func() string) {
+	url = storetest.CopyStore(t, filepath.Join(dir, "file"))
+	return url, func() string {
+		state := must(os.ReadFile(filepath.Join(url, disk.NamespaceDir, disk.StateFile)))
+		return string(regexp.MustCompile(`index-\d+`).Find(state))
+	}
+}
+
 func openFile(t *testing.T, dir string, c *testClock) queue.Store {
-	return open(t, storetest.CopyStore(t, filepath.Join(dir, "file")), c)
+	url, _ := loadFile(t, dir)
+	return open(t, url, c)
 }
 
 func createSQLite(t *testing.T, c *testClock) (queue.Store, func(string)) {
@@ -156,8 +173,14 @@ func copySQLite(t *testing.T, dir string) (path string) {
 	return path
 }
 
-func openSQLite(t *testing.T, dir string, c *testClock) queue.Store {
-	return open(t, "sqlite:"+copySQLite(t, dir), c)
+func loadSQLite(t *testing.T, dir string) (url string, version func() string) {
+	path := copySQLite(t, dir)
+	return "sqlite:" + path, func() (version string) {
+		db := must(sql.Open("sqlite3", "file:"+path))
+		defer db.Close()
+		check(db.QueryRow("SELECT version FROM holdfast_store").Scan(&version))
+		return version
+	}
 }
 
 // newRedis returns a server, the URL of a new store and the prefix of its keys.
@@ -188,7 +211,7 @@ func createRedis(t *testing.T, c *testClock) (queue.Store, func(string)) {
 	}
 }
 
-func openRedis(t *testing.T, dir string, c *testClock) queue.Store {
+func loadRedis(t *testing.T, dir string) (url string, version func() string) {
 	server, url, prefix := newRedis(t)
 	commands := map[string][]string{} // by key
 	for line := range strings.Lines(string(must(os.ReadFile(filepath.Join(dir, "redis.txt"))))) {
@@ -202,5 +225,5 @@ func openRedis(t *testing.T, dir string, c *testClock) queue.Store {
 	for _, command := range commands {
 		server.Must(t, command...)
 	}
-	return open(t, url, c)
+	return url, func() string { return fmt.Sprint(server.Must(t, "HGET", prefix+"records", "format")) }
 }

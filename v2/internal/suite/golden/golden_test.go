@@ -23,10 +23,11 @@ import (
 )
 
 // There is no -update: what a release has written must stay as it is.
-var newRelease = flag.String("release", "", "write the golden stores of this `version`, which must have none; see make golden")
+var newRelease = flag.String("release", "", "write the golden stores of this `version`, which must not have been released; see make golden")
 
 const (
-	root       = "../../../../testdata/golden"
+	repository = "../../../.."
+	root       = repository + "/testdata/golden"
 	backupFile = "backup.txt"
 )
 
@@ -108,9 +109,7 @@ func restore(t *testing.T, dir string, to queue.Store) {
 func TestWriteRelease(t *testing.T) {
 	dir := t.TempDir()
 	if *newRelease != "" {
-		dir = filepath.Join(root, *newRelease)
-		check(os.MkdirAll(root, 0o755))
-		check(os.Mkdir(dir, 0o755))
+		storetest.Must(t, checkUnreleased(repository, *newRelease))
 	}
 	write := func(name, text string) { check(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644)) }
 	for _, e := range engines {
@@ -129,6 +128,11 @@ func TestWriteRelease(t *testing.T) {
 		save(dir)
 		write(e.name+".want", contentOf(t, s)) // from the writer, not from what was saved
 		writeUnfinished(t, e, filepath.Join(dir, unfinishedDir))
+	}
+	if *newRelease != "" {
+		to := filepath.Join(root, *newRelease)
+		check(os.RemoveAll(to))
+		check(os.CopyFS(to, os.DirFS(dir)))
 	}
 }
 

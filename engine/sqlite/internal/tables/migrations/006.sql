@@ -1,0 +1,2 @@
+-- Release 0.2.0 stores fields in the JSON columns that release 0.1.0 would drop.
+UPDATE holdfast_store SET version = 6;
