@@ -87,8 +87,8 @@ var (
 	ErrWaiting = errors.New("the message is blocked by its children")
 
 	// ErrDamaged is returned by Load, and reported in [Claimed], when a payload
-	// is missing, truncated or altered. The message is now failed. Verify and
-	// package transfer also return it, but leave the message as it is.
+	// is missing, truncated or altered. The message is now failed. Verify,
+	// Migrate and package transfer also return it, but leave the message as it is.
 	ErrDamaged = errors.New("the payload is damaged")
 )
 
@@ -104,6 +104,11 @@ var (
 	// ErrGone is returned when the message was acked, removed or failed.
 	ErrGone = rules.Subclass("the message is gone", ErrLost)
 )
+
+// ErrMigrated is returned by Migrate when another migration of the message has
+// committed since the payload was read. Nothing was changed. The receipt is still
+// valid, and the call may be repeated.
+var ErrMigrated = errors.New("another migration has changed the payload")
 
 // Errors about failed messages.
 var (

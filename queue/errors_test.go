@@ -13,7 +13,7 @@ var all = map[string]error{
 	"ErrInvalid": ErrInvalid, "ErrInvalidName": ErrInvalidName, "ErrInvalidPayload": ErrInvalidPayload,
 	"ErrInvalidReceipt": ErrInvalidReceipt, "ErrTooLarge": ErrTooLarge, "ErrDuplicate": ErrDuplicate, "ErrFull": ErrFull,
 	"ErrNotFound": ErrNotFound, "ErrLeased": ErrLeased, "ErrDamaged": ErrDamaged,
-	"ErrLost": ErrLost, "ErrStale": ErrStale, "ErrGone": ErrGone,
+	"ErrLost": ErrLost, "ErrStale": ErrStale, "ErrGone": ErrGone, "ErrMigrated": ErrMigrated,
 	"ErrFailedExists": ErrFailedExists, "ErrNotFailed": ErrNotFailed, "ErrInFlight": ErrInFlight,
 	"ErrUncertain": ErrUncertain, "ErrClosed": ErrClosed,
 }

@@ -73,11 +73,6 @@ type (
 		Receipt Receipt
 		Options FailOptions
 	}
-	// ReplacePayloadChange is Store.ReplacePayload.
-	ReplacePayloadChange struct {
-		Receipt Receipt
-		Payload []byte
-	}
 	// CheckpointChange is Store.SaveCheckpoint.
 	CheckpointChange struct {
 		Receipt    Receipt
@@ -112,25 +107,24 @@ type (
 	}
 )
 
-func (c EnqueueChange) change() Change        { return c }
-func (c Flow) change() Change                 { return c }
-func (c CancelChange) change() Change         { return c }
-func (c RunNowChange) change() Change         { return c }
-func (c ForgetChange) change() Change         { return c }
-func (c ClaimChange) change() Change          { return c }
-func (c LoadChange) change() Change           { return c }
-func (c AckChange) change() Change            { return c }
-func (c ReleaseChange) change() Change        { return c }
-func (c RetryChange) change() Change          { return c }
-func (c ExtendChange) change() Change         { return c }
-func (c FailChange) change() Change           { return c }
-func (c ReplacePayloadChange) change() Change { return c }
-func (c CheckpointChange) change() Change     { return c }
-func (c ReapChange) change() Change           { return c }
-func (c ReprocessChange) change() Change      { return c }
-func (c PurgeChange) change() Change          { return c }
-func (c PauseChange) change() Change          { return c }
-func (c CursorChange) change() Change         { return c }
+func (c EnqueueChange) change() Change    { return c }
+func (c Flow) change() Change             { return c }
+func (c CancelChange) change() Change     { return c }
+func (c RunNowChange) change() Change     { return c }
+func (c ForgetChange) change() Change     { return c }
+func (c ClaimChange) change() Change      { return c }
+func (c LoadChange) change() Change       { return c }
+func (c AckChange) change() Change        { return c }
+func (c ReleaseChange) change() Change    { return c }
+func (c RetryChange) change() Change      { return c }
+func (c ExtendChange) change() Change     { return c }
+func (c FailChange) change() Change       { return c }
+func (c CheckpointChange) change() Change { return c }
+func (c ReapChange) change() Change       { return c }
+func (c ReprocessChange) change() Change  { return c }
+func (c PurgeChange) change() Change      { return c }
+func (c PauseChange) change() Change      { return c }
+func (c CursorChange) change() Change     { return c }
 
 // Applied is the result of one Change.
 type Applied struct {

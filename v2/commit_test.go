@@ -121,10 +121,10 @@ func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 	}, syscall.ENOSPC, 1))
 	errs := storetest.InOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("b")); return err },
-		func() error { return s.ReplacePayload(t.Context(), held[0].Receipt, []byte(`"other"`)) },
+		func() error { return s.SaveCheckpoint(t.Context(), held[0].Receipt, []byte(`"other"`)) },
 	)
 	if !errors.Is(errs[0], queue.ErrFull) || errs[1] != nil {
-		t.Errorf("enqueue %v, replace %v; want the first refused", errs[0], errs[1])
+		t.Errorf("enqueue %v, checkpoint %v; want the first refused", errs[0], errs[1])
 	}
 }
 

@@ -90,10 +90,25 @@ func (s *Store) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) 
 	return s.operations.Fail(ctx, r, o)
 }
 
-// ReplacePayload changes the payload of a claimed message. The receipt stays
-// valid. Errors: ErrInvalidPayload, ErrTooLarge.
-func (s *Store) ReplacePayload(ctx context.Context, r queue.Receipt, payload []byte) error {
-	return s.operations.ReplacePayload(ctx, r, payload)
+// Migrate replaces the payload of a claimed message with what f returns for
+// the stored one. The generation, the receipt and the lease stay as they are,
+// and every later attempt gets the new payload.
+//
+// Migrate calls f at most once, in the caller's goroutine and without holding
+// a lock, so f may be slow and may call the store. f may change or keep its
+// argument. If f returns nil or an error, or panics, nothing is written. Its
+// error is returned as it is, and its panic is not recovered.
+//
+// If another migration of the message has committed since the payload was read,
+// even one that left the same bytes, Migrate returns ErrMigrated. Call it again
+// to pass f the newer payload. After ErrUncertain, too, a repeated call may see
+// the result of the first, so f should return nil for a payload that is current.
+//
+// Other errors: ErrInvalidPayload and ErrTooLarge for the result of f; ErrFull;
+// ErrDamaged if the stored payload is damaged, in which case f is not called and
+// the message stays claimed.
+func (s *Store) Migrate(ctx context.Context, r queue.Receipt, f func(payload []byte) ([]byte, error)) error {
+	return s.operations.Migrate(ctx, r, f)
 }
 
 // SaveCheckpoint stores a JSON value of at most 64 KiB with a claimed message,

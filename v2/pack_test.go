@@ -63,8 +63,8 @@ func TestPackingKeepsOnlyFinalPayloads(t *testing.T) {
 	s, dir := storetest.New(t, nil)
 	mustEnqueue(t, s, "mail", small("a"), queue.Message{ID: "a", Payload: []byte("1"), IfExists: queue.Replace})
 	r := mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt
-	mustDo(t, second(s.Update(t.Context(), queue.ReplacePayloadChange{Receipt: r, Payload: []byte("22")},
-		queue.ReplacePayloadChange{Receipt: r, Payload: []byte("333")}, queue.FailChange{Receipt: r})))
+	mustDo(t, second(s.Update(t.Context(), queue.CheckpointChange{Receipt: r, Checkpoint: []byte("22")},
+		queue.CheckpointChange{Receipt: r, Checkpoint: []byte("333")}, queue.FailChange{Receipt: r})))
 	if got, want := storedPayloadFiles(t, dir), []string{"1", "333"}; !slices.Equal(got, want) {
 		t.Errorf("got objects %q, want %q", got, want)
 	}

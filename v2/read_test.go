@@ -71,8 +71,8 @@ var writeCalls = []struct {
 	{"fail", func(ctx context.Context, s *holdfast.Store) error {
 		return second(s.Fail(ctx, anyReceipt, queue.FailOptions{}))
 	}},
-	{"replace payload", func(ctx context.Context, s *holdfast.Store) error {
-		return s.ReplacePayload(ctx, anyReceipt, []byte("1"))
+	{"save a checkpoint", func(ctx context.Context, s *holdfast.Store) error {
+		return s.SaveCheckpoint(ctx, anyReceipt, []byte("1"))
 	}},
 	{"clear", func(ctx context.Context, s *holdfast.Store) error {
 		return second(s.Clear(ctx, "mail", queue.ClearOptions{}))

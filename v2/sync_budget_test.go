@@ -53,7 +53,7 @@ func TestSyncBudget(t *testing.T) {
 		{"release", func() error { return s.Release(ctx, d[0].Receipt, queue.ReleaseOptions{}) }, one},
 		{"fail", func() error { _, err := s.Fail(ctx, d[1].Receipt, queue.FailOptions{}); return err }, one},
 		{"load", func() error { _, err := s.Load(ctx, "mail", "m003", queue.LoadOptions{}); return err }, one},
-		{"replace payload", func() error { return s.ReplacePayload(ctx, d[5].Receipt, []byte(`2`)) }, withObject},
+		{"migrate", func() error { return s.Migrate(ctx, d[5].Receipt, storetest.MigrateTo(`2`)) }, withObject},
 		{"save a checkpoint", func() error { return s.SaveCheckpoint(ctx, d[5].Receipt, []byte(`3`)) }, withObject},
 		{"extend with a checkpoint", func() error { return second(s.Extend(ctx, d[5].Receipt, time.Hour)) }, one},
 		{"retry", func() error {

@@ -49,8 +49,8 @@ func TestUpdateSettlesOnAFullDisk(t *testing.T) {
 // fullChanges lists the changes that write payloads.
 var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 	"enqueue": func(queue.Receipt) queue.Change { return queue.EnqueueChange{Queue: "mail", Message: small("more")} },
-	"replace payload": func(a queue.Receipt) queue.Change {
-		return queue.ReplacePayloadChange{Receipt: a, Payload: []byte("2")}
+	"checkpoint": func(a queue.Receipt) queue.Change {
+		return queue.CheckpointChange{Receipt: a, Checkpoint: []byte("2")}
 	},
 }
 
@@ -90,7 +90,7 @@ func TestUpdateUncertain(t *testing.T) {
 	w.Arm(faultfs.FailMatching(storetest.LastSync(), syscall.EIO, 1))
 	_, err := s.Update(t.Context(),
 		queue.LoadChange{Queue: "mail", ID: "m005"},
-		queue.ReplacePayloadChange{Receipt: d[2].Receipt, Payload: []byte("2")},
+		queue.CheckpointChange{Receipt: d[2].Receipt, Checkpoint: []byte("2")},
 		queue.ReapChange{Receipt: d[3].Receipt},
 		queue.ReprocessChange{FailedName: "p"},
 		queue.PurgeChange{FailedName: "q"},
@@ -111,9 +111,9 @@ func TestUpdateUncertain(t *testing.T) {
 	mustDo(t, s.Ack(t.Context(), loaded[0].Receipt), s.Release(t.Context(), d[2].Receipt, queue.ReleaseOptions{}))
 	got := ""
 	for _, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 9}) {
-		got += fmt.Sprintf("%s=%s ", d.Receipt.ID, d.Payload)
+		got += fmt.Sprintf("%s=%s%s ", d.Receipt.ID, d.Payload, d.Checkpoint)
 	}
-	if want := `m000={"id":"m000"} m002=2 m003={"id":"m003"} `; got != want {
+	if want := `m000={"id":"m000"} m002={"id":"m002"}2 m003={"id":"m003"} `; got != want {
 		t.Errorf("remaining messages: %s, want %s", got, want)
 	}
 }

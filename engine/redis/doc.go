@@ -92,7 +92,7 @@
 //	queue REVISION⇥QUEUE            every queue, by its last change
 //
 // holdfast:{NAME}:payloads is a hash of payloads. The field is the generation, or
-// a new random name after ReplacePayload or a copy. A checkpoint is stored there too,
+// a new random name after a migration or a copy. A checkpoint is stored there too,
 // under a random name.
 //
 // The keys holdfast:{NAME}:op:* hold each client's last reply for a short time.

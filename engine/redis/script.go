@@ -21,7 +21,7 @@ const (
 	sharedFiles      = `record index tables keys slot schedule lease enqueue claim settle checkpoint`
 	rareSharedFiles  = `meta note failed reap remove outcome unique limit group list history`
 	rarePrivateFiles = `cancel flow expire turn pause periodic clock status blocker facts
-		retain finished check transfer salvage`
+		retain finished migrate check transfer salvage`
 	privateFiles = `wake store_change`
 )
 

@@ -206,7 +206,7 @@ func TestFailedUpdateWritesNothing(t *testing.T) {
 		queue.ReleaseChange{Receipt: f.lease("b")}, queue.LoadChange{Queue: "q", ID: "b"},
 		queue.RetryChange{Receipt: f.lease("c")}, queue.ExtendChange{Receipt: f.lease("d"), Lease: time.Hour},
 		queue.FailChange{Receipt: f.lease("e")}, queue.ReapChange{Receipt: f.lease("f")},
-		queue.ReplacePayloadChange{Receipt: f.lease("g"), Payload: []byte("1")},
+		queue.CheckpointChange{Receipt: f.lease("g"), Checkpoint: []byte("1")},
 		queue.ReprocessChange{FailedName: "x"}, queue.PurgeChange{FailedName: "y"}, queue.CursorChange{Queue: "q", Cursor: "1"},
 	}
 	type crash struct{ queue.Change } // the script raises a runtime error for it
@@ -301,7 +301,7 @@ func TestMaxmemory(t *testing.T) {
 	a, b := f.lease("a"), f.lease("b")
 	f.do("CONFIG", "SET", "maxmemory", "1")
 	f.is(errOf(f.Update(ctx, put("q", "c"))), queue.ErrFull)
-	f.is(f.ReplacePayload(ctx, a, []byte("1")), queue.ErrFull)
+	f.is(f.Migrate(ctx, a, migrateTo("1")), queue.ErrFull)
 	f.update(queue.AckChange{Receipt: a}, put("q", "follow-up"))
 	f.update(queue.ClaimChange{Queue: "q"}, queue.FailChange{Receipt: b}, queue.PurgeChange{FailedName: "b"})
 	f.is(errOf(f.Show(ctx, "q", "follow-up")), nil)

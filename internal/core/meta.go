@@ -38,6 +38,8 @@ type Meta struct {
 	Checkpoint        *Payload `json:"checkpoint,omitzero"`
 	UncountedExpiries uint64   `json:"uncounted_expiries,omitzero"` // before the checkpoint last changed
 
+	Migrations uint64 `json:"migrations,omitzero"` // how often Migrate has replaced the payload
+
 	// Of a child in a flow.
 	Parent   queue.Ref `json:"parent,omitzero"`
 	Position int       `json:"position,omitzero"`
@@ -96,6 +98,8 @@ func (x *Meta) valid() bool {
 	case x.Retention < 0 || x.UniqueFor < 0 || x.NotAfter < 0 || x.TTL < 0:
 		return false
 	case x.Checkpoint != nil && !x.Checkpoint.valid():
+		return false
+	case x.Migrations > MaxNumber:
 		return false
 	case x.Position < 0 || x.LiveChildren < 0 || x.FailedChildren < 0:
 		return false

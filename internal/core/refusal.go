@@ -36,6 +36,8 @@ func Refusals() map[string]any {
 		"queueFull":         queueFull,
 		"tooLate":           tooLate,
 		"mixedCheckpoint":   mixedCheckpoint,
+		"migrated":          migrated,
+		"cannotMigrate":     cannotMigrate,
 		"tooManyPeriodic":   tooManyPeriodic,
 		"unfinishedRemoval": unfinishedRemoval,
 		"tickPending":       func() error { return tickPending{} },
@@ -87,6 +89,14 @@ func tooLate(name, id string, notAfter int64) error {
 func mixedCheckpoint() error {
 	const reason = "cannot hold both steps and a value of the job's own; use only one, or return the value from a step"
 	return &queue.FieldError{Field: "Checkpoint", Reason: reason, Err: queue.ErrInvalidPayload}
+}
+
+func migrated(name, id string) error {
+	return fmt.Errorf("%s/%s: %w; call Migrate again to read the new one", name, id, queue.ErrMigrated)
+}
+
+func cannotMigrate(name, id, damage string) error {
+	return fmt.Errorf("cannot migrate %s/%s: %w (%s); the message is still claimed, so ack or fail it", name, id, queue.ErrDamaged, damage)
 }
 
 func tooManyPeriodic(name string) error {

@@ -161,14 +161,3 @@ func (tx *Tx) extend(r queue.Receipt, length time.Duration, progress []byte) (ou
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})
 	return queue.Applied{Deadline: optionalTime(m.Lease.Deadline), Cancelling: m.meta().Cancelled}, nil
 }
-
-func (tx *Tx) replacePayload(r queue.Receipt, payload []byte) error {
-	q, s, err := tx.claimed(r)
-	if err != nil {
-		return err
-	}
-	m := *s.Claimed
-	m.Payload = newPayload(payload)
-	q.putSlot(r.ID, s, Slot{s.Pending, &m})
-	return nil
-}

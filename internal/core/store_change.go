@@ -65,11 +65,6 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		c.Options, err = validate.FailOptions(c.Options)
 		change = c
 		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
-	case queue.ReplacePayloadChange:
-		c.Payload, err = s.preparePayload(op, c.Payload)
-		change = c
-		kind = Grow
-		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.CheckpointChange:
 		err = cmp.Or(rules.CheckReceipt(c.Receipt), validate.Checkpoint(c.Checkpoint))
 		op.Payloads = append(op.Payloads, len(c.Checkpoint))
@@ -205,8 +200,6 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 		out, err = tx.extend(c.Receipt, c.Lease, c.Progress)
 	case queue.FailChange:
 		out.Failed, err = tx.fail(c.Receipt, c.Options)
-	case queue.ReplacePayloadChange:
-		err = tx.replacePayload(c.Receipt, c.Payload)
 	case queue.CheckpointChange:
 		err = tx.saveCheckpoint(c.Receipt, c.Checkpoint)
 	case queue.ReapChange:

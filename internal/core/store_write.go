@@ -60,12 +60,6 @@ func (s *Client) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions)
 	return out.Failed, err
 }
 
-// ReplacePayload implements queue.Store.
-func (s *Client) ReplacePayload(ctx context.Context, r queue.Receipt, payload []byte) error {
-	_, err := s.change(ctx, queue.ReplacePayloadChange{Receipt: r, Payload: payload})
-	return err
-}
-
 // SaveCheckpoint implements queue.Store.
 func (s *Client) SaveCheckpoint(ctx context.Context, r queue.Receipt, checkpoint []byte) error {
 	_, err := s.change(ctx, queue.CheckpointChange{Receipt: r, Checkpoint: checkpoint})

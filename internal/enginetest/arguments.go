@@ -70,8 +70,8 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		o := queue.FailOptions{Cause: p.text(), As: pick(p, "", p.id())}
 		return queue.FailChange{Receipt: r, Options: o}, "Fail", []any{r, o}
 	case kind < 25:
-		c := queue.ReplacePayloadChange{Receipt: r, Payload: p.payload()}
-		return c, "ReplacePayload", []any{r, c.Payload}
+		// An Update cannot migrate, so it gets another change that keeps the receipt.
+		return queue.ExtendChange{Receipt: r}, "Migrate", []any{r, p.migration(r)}
 	case kind < 26:
 		c := queue.ReapChange{Receipt: r, MaxExpiries: p.Uint64N(3)}
 		return c, "Reap", []any{queue.ReapOptions{Receipt: &r, MaxExpiries: c.MaxExpiries}}
@@ -95,6 +95,28 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 	}
 	c := queue.CursorChange{Queue: name, Cursor: pick(p, p.text(), "\x00\n")}
 	return c, "Update", []any{c}
+}
+
+// migration returns a function for Migrate. Some are overtaken by a second
+// migration with the receipt r, which leaves the same bytes.
+func (p *program) migration(r queue.Receipt) func([]byte) ([]byte, error) {
+	payload, kind := p.payload(), p.IntN(6)
+	return func(old []byte) ([]byte, error) {
+		switch kind {
+		case 0:
+			return nil, nil
+		case 1:
+			return nil, fmt.Errorf("cannot migrate %s", old)
+		case 2:
+			return payload, p.store.Migrate(p.ctx, r, func(same []byte) ([]byte, error) { return same, nil })
+		}
+		return payload, nil
+	}
+}
+
+// migrateTo returns a function for Migrate that returns payload.
+func migrateTo(payload []byte) func([]byte) ([]byte, error) {
+	return func([]byte) ([]byte, error) { return payload, nil }
 }
 
 func (p *program) message() queue.Message {

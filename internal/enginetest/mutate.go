@@ -65,6 +65,8 @@ func (p *program) valid(t reflect.Type, text string) reflect.Value {
 		*x = p.count()
 	case *[]byte:
 		*x = p.payload()
+	case *func([]byte) ([]byte, error):
+		*x = migrateTo(p.payload())
 	case *queue.Setting:
 		*x = queue.RateSetting
 	case *queue.Receipt:
@@ -107,6 +109,9 @@ func (p *program) mutate(v reflect.Value) (long bool) {
 		return false
 	case *[]byte:
 		*x = pick(p, extremeBytes...)
+		return false
+	case *func([]byte) ([]byte, error):
+		*x = migrateTo(pick(p, extremeBytes...))
 		return false
 	case *error: // Message.Err
 		*x = queue.ErrInvalidPayload

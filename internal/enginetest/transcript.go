@@ -33,6 +33,7 @@ var sentinels = []error{
 	queue.ErrDuplicate, queue.ErrNotFound, queue.ErrLeased, queue.ErrLost, queue.ErrStale, queue.ErrGone,
 	queue.ErrFailedExists, queue.ErrNotFailed, queue.ErrInFlight, queue.ErrUncertain, queue.ErrNeedsOperator,
 	queue.ErrWaiting, queue.ErrTooLarge, queue.ErrFlowFailed, queue.ErrChildLost, queue.ErrDoubtful, queue.ErrQueueFull,
+	queue.ErrMigrated,
 }
 
 // engineFindings lists the findings that do not follow from a store's records.
@@ -96,7 +97,7 @@ func (t *transcript) format(v any) string {
 
 func (t *transcript) write(b *strings.Builder, v reflect.Value) {
 	switch v.Kind() {
-	case reflect.Invalid:
+	case reflect.Invalid, reflect.Func:
 	case reflect.Interface, reflect.Pointer:
 		if err, ok := v.Interface().(error); ok && v.Type() == reflect.TypeFor[error]() {
 			b.WriteString(t.formatError(err))

@@ -49,6 +49,7 @@ var errorKinds = []struct {
 	{queue.ErrStale, "stale", http.StatusConflict},
 	{queue.ErrGone, "gone", http.StatusConflict},
 	{queue.ErrLost, "lost", http.StatusConflict},
+	{queue.ErrMigrated, "migrated", http.StatusConflict},
 
 	{queue.ErrFailedExists, "failed_exists", http.StatusConflict},
 	{queue.ErrNotFailed, "not_failed", http.StatusNotFound},

@@ -1013,7 +1013,7 @@ export interface components {
             uncertain?: boolean;
         };
         /** @enum {string} */
-        ErrorCode: "bad_request" | "body_too_large" | "cancelled" | "child_lost" | "closed" | "corrupt" | "cross_origin" | "damaged" | "denied" | "doubtful" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "invalid" | "invalid_name" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "lost" | "media_type" | "method" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "queue_full" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
+        ErrorCode: "bad_request" | "body_too_large" | "cancelled" | "child_lost" | "closed" | "corrupt" | "cross_origin" | "damaged" | "denied" | "doubtful" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "invalid" | "invalid_name" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "lost" | "media_type" | "method" | "migrated" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "queue_full" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
         ExtendIn: {
             /** @description the new length of the lease, counted from now, up to 24 hours */
             lease_ms: number;

@@ -94,12 +94,3 @@ function tx.extend(r, length, progress)
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
   return {Deadline = m.Lease.Deadline, Cancelling = m.Meta and m.Meta.Cancelled}
 end
-
-function tx.replacePayload(r, payload)
-  local q, s = tx.claimed(r)
-  local m = copyMessage(s.Claimed)
-  removePayload(m.Payload)
-  m.Payload, m.Size = tx.newToken(), #payload
-  addPayload(m.Payload, payload)
-  q:putSlot(r.ID, s, newSlot(s.Pending, m))
-end

@@ -10,7 +10,6 @@ function calls.ReleaseChange(c) return {Returned = tx.release(c.Receipt, c.Optio
 function calls.RetryChange(c) return {Returned = tx.retry(c.Receipt, c.Options)} end
 function calls.ExtendChange(c) return tx.extend(c.Receipt, c.Lease, c.Progress) end
 function calls.FailChange(c) return {Failed = tx.fail(c.Receipt, c.Options)} end
-function calls.ReplacePayloadChange(c) tx.replacePayload(c.Receipt, c.Payload) end
 function calls.CheckpointChange(c) tx.saveCheckpoint(c.Receipt, c.Checkpoint) end
 function calls.ReapChange(c) return {Returned = tx.reapOne(c.Receipt, c.MaxExpiries)} end
 function calls.ReprocessChange(c) tx.reprocess(c.FailedName, c.Options) end

@@ -87,9 +87,14 @@ func (s *fixture) fail(r queue.Receipt, cause string) string {
 	return name
 }
 
-func (s *fixture) replacePayload(r queue.Receipt, payload string) {
+func (s *fixture) migrate(r queue.Receipt, payload string) {
 	s.Helper()
-	s.must(s.Store.ReplacePayload(s.ctx, r, []byte(payload)))
+	s.must(s.Store.Migrate(s.ctx, r, to(payload)))
+}
+
+// to returns a function for Migrate that returns payload.
+func to(payload string) func([]byte) ([]byte, error) {
+	return func([]byte) ([]byte, error) { return []byte(payload), nil }
 }
 
 func (s *fixture) reap(o queue.ReapOptions) []queue.Returned {

@@ -52,7 +52,7 @@ func checkpointDelivered(s *fixture) {
 	equal(s, "receipt", e.Receipt, before.Receipt)
 	s.sameTime("deadline", e.Deadline, before.Deadline)
 
-	s.replacePayload(d.Receipt, "2")
+	s.migrate(d.Receipt, "2")
 	for i, name := range []string{"release", "retry", "reap"} {
 		s.must(s.settle(name, d.Receipt))
 		d = s.take(mail, "a")

@@ -15,7 +15,6 @@ var combinedCases = []testCase{
 	{"LoadChange behaves like Load", combinedLoads},
 	{"settle, follow up, claim the next", combinedFollowUp},
 	{"a whole life cycle", combinedLifecycle},
-	{"changes after ReplacePayload", combinedPayload},
 	{"changes after Fail", combinedFailed},
 	{"changes after Reap", combinedReap},
 }
@@ -97,9 +96,6 @@ func combinedBatches(s *fixture) {
 			gauges{processing: batchSize}, nil},
 		{"fail", receipts(func(r queue.Receipt) queue.Change { return queue.FailChange{Receipt: r} }),
 			gauges{failed: batchSize}, func(c *queue.Counters) *uint64 { return &c.Failed }},
-		{"replace payload", receipts(func(r queue.Receipt) queue.Change {
-			return queue.ReplacePayloadChange{Receipt: r, Payload: []byte(`"another"`)}
-		}), gauges{processing: batchSize}, nil},
 		{"reap", receipts(func(r queue.Receipt) queue.Change { return queue.ReapChange{Receipt: r} }),
 			gauges{ready: batchSize}, func(c *queue.Counters) *uint64 { return &c.Reaped }},
 		{"reprocess", failed(func(name string) queue.Change { return queue.ReprocessChange{FailedName: name} }),
@@ -218,33 +214,6 @@ func combinedLifecycle(s *fixture) {
 	s.update(queue.AckChange{Receipt: r}, queue.ClaimChange{Queue: mail})
 	s.wantGauges(mail, gauges{processing: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 3, Reaped: 1, Failed: 1, Reprocessed: 1, Completed: 1})
-}
-
-func combinedPayload(s *fixture) {
-	s.puts(mail, "a", "b", "c", "d")
-	ds := s.takes(mail, 4, "a b c d")
-	payload := []byte("2")
-	replace := func(d queue.Delivery) queue.Change {
-		return queue.ReplacePayloadChange{Receipt: d.Receipt, Payload: payload}
-	}
-	out := s.update(
-		replace(ds[0]), queue.ReleaseChange{Receipt: ds[0].Receipt}, queue.LoadChange{Queue: mail, ID: "a"},
-		replace(ds[1]), queue.FailChange{Receipt: ds[1].Receipt},
-		replace(ds[2]), queue.AckChange{Receipt: ds[2].Receipt},
-		replace(ds[3]), queue.ReplacePayloadChange{Receipt: ds[3].Receipt, Payload: []byte(blank(100_000))},
-	)
-	copy(payload, "3") // the store must have copied it
-	equal(s, "payload of a", string(out[2].Claimed.Deliveries[0].Payload), "2")
-	equal(s, "payload of b", string(s.showFailed("b").Payload), "2")
-	equal(s, "payload of d", string(s.entry(mail, "d").Payload), blank(100_000))
-	s.release(out[2].Claimed.Deliveries[0].Receipt, 0)
-	equal(s, "payload of a", string(s.take(mail, "a").Payload), "2")
-	s.reprocess("b")
-	equal(s, "payload of b", string(s.take(mail, "b").Payload), "2")
-	out = s.update(queue.EnqueueChange{Queue: spool, Message: message("x")}, queue.ClaimChange{Queue: spool})
-	x := out[1].Claimed.Deliveries[0]
-	s.update(replace(x), queue.ReleaseChange{Receipt: x.Receipt, Options: queue.ReleaseOptions{Delay: minute}})
-	equal(s, "payload of x", string(s.entry(spool, "x").Payload), "3")
 }
 
 func combinedFailed(s *fixture) {

@@ -33,7 +33,7 @@ func (s *fixture) calls() []call {
 		{"Extend", func(ctx context.Context) error { return errOf(s.Store.Extend(ctx, r, minute)) }},
 		{"Fail", func(ctx context.Context) error { return errOf(s.Store.Fail(ctx, r, queue.FailOptions{})) }},
 		{"SaveCheckpoint", func(ctx context.Context) error { return s.Store.SaveCheckpoint(ctx, r, []byte("1")) }},
-		{"ReplacePayload", func(ctx context.Context) error { return s.Store.ReplacePayload(ctx, r, []byte("1")) }},
+		{"Migrate", func(ctx context.Context) error { return s.Store.Migrate(ctx, r, to("1")) }},
 		{"Reap", func(ctx context.Context) error { return errOf(s.Store.Reap(ctx, queue.ReapOptions{Receipt: &r})) }},
 		{"Reprocess", func(ctx context.Context) error { return s.Store.Reprocess(ctx, queue.Ref{Queue: mail, ID: "failed"}) }},
 		{"Clear", func(ctx context.Context) error { return errOf(s.Store.Clear(ctx, mail, queue.ClearOptions{})) }},

@@ -36,7 +36,7 @@ var matrixEvents = []matrixEvent{
 	{name: "overdue", after: leased(1, 0, 0), happens: func(s *fixture, _ queue.Delivery) { s.Advance(minute) }},
 	{name: "extended", after: leased(1, 0, 0), happens: func(s *fixture, d queue.Delivery) { s.extend(d.Receipt, 2*minute) }},
 	{name: "payload replaced", after: leased(1, 0, 0), happens: func(s *fixture, d queue.Delivery) {
-		s.replacePayload(d.Receipt, `"replaced"`)
+		s.migrate(d.Receipt, `"replaced"`)
 	}},
 	{name: "newer generation pending", after: leased(1, 0, 0), happens: func(s *fixture, d queue.Delivery) {
 		s.put(mail, "a", ifExists(queue.Replace))
@@ -52,7 +52,7 @@ var matrixEvents = []matrixEvent{
 	}},
 	{name: "reaped, payload replaced", after: returned("reaped", 1, 0, 1), happens: func(s *fixture, d queue.Delivery) {
 		expire(s, d)
-		s.replacePayload(d.Receipt, `"replaced"`)
+		s.migrate(d.Receipt, `"replaced"`)
 	}},
 	{name: "reaped, extended", after: leased(1, 0, 0), happens: func(s *fixture, d queue.Delivery) {
 		expire(s, d)

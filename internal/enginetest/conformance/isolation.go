@@ -56,12 +56,12 @@ func malformedReceipts(s *fixture) {
 		for _, c := range []queue.Change{
 			queue.AckChange{Receipt: r}, queue.ReleaseChange{Receipt: r}, queue.RetryChange{Receipt: r},
 			queue.ExtendChange{Receipt: r}, queue.FailChange{Receipt: r}, queue.ReapChange{Receipt: r},
-			queue.ReplacePayloadChange{Receipt: r, Payload: []byte("1")},
 			queue.CheckpointChange{Receipt: r, Checkpoint: []byte("1")},
 		} {
 			s.is(errOf(s.Store.Update(s.ctx, c)), queue.ErrInvalidReceipt)
 		}
 		s.is(errOf(s.Store.Reap(s.ctx, queue.ReapOptions{Receipt: &r})), queue.ErrInvalidReceipt)
+		s.is(s.Store.Migrate(s.ctx, r, to("1")), queue.ErrInvalidReceipt)
 		s.is(errOf(s.Store.WaitCancelled(s.ctx, valid, r)), queue.ErrInvalidReceipt)
 	}
 	s.unchanged(before)

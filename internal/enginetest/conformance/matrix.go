@@ -45,7 +45,7 @@ var matrixCalls = []struct {
 	{"fail", func(x messageState) messageState {
 		return messageState{queue.Failed, "", x.Attempts, x.Uncounted, x.Expiries}
 	}},
-	{"replace payload", func(x messageState) messageState { return x }},
+	{"migrate", func(x messageState) messageState { return x }},
 	{"reap", func(x messageState) messageState { return returned("reaped", x.Attempts, x.Uncounted, x.Expiries+1) }},
 }
 
@@ -87,7 +87,9 @@ func (e matrixEvent) check(s *fixture, call string, effect func(messageState) me
 		want = effect(want)
 	} else {
 		s.loses(d.Receipt, e.refused, e.current, func() error { return s.settle(call, d.Receipt) })
-		s.loses(d.Receipt, e.refused, e.current, func() error { return s.settle(updatePrefix+call, d.Receipt) })
+		if call != "migrate" { // it has no Change
+			s.loses(d.Receipt, e.refused, e.current, func() error { return s.settle(updatePrefix+call, d.Receipt) })
+		}
 	}
 	equal(s, "state", s.messageState(d.Receipt.Generation), want)
 	s.audit()

@@ -63,7 +63,7 @@ func payloadsEveryStage(s *fixture) {
 	intact("of a batch", ds[0].Payload)
 	equal(s, "of a batch", string(ds[1].Payload), fragilePayload+"\n")
 	intact("of an update", ds[2].Payload)
-	s.must(s.Store.ReplacePayload(s.ctx, ds[1].Receipt, []byte(fragilePayload)))
+	s.migrate(ds[1].Receipt, fragilePayload)
 	intact("replaced", s.entry(mail, "y").Payload)
 }
 
@@ -83,7 +83,7 @@ func payloadsOdd(s *fixture) {
 		equal(s, "claimed", string(d.Payload), odd[i])
 		equal(s, "shown", string(s.entry(mail, d.Receipt.ID).Payload), odd[i])
 		equal(s, "bytes", s.entry(mail, d.Receipt.ID).PayloadBytes, int64(len(odd[i])))
-		s.replacePayload(d.Receipt, odd[len(odd)-1-i])
+		s.migrate(d.Receipt, odd[len(odd)-1-i])
 		s.fail(d.Receipt, "no")
 		equal(s, "replaced and failed", string(s.showFailed(d.Receipt.ID).Payload), odd[len(odd)-1-i])
 		s.must(byname.Purge(s.ctx, s.Store, d.Receipt.ID, queue.PurgeOptions{}))

@@ -57,7 +57,6 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 		node(desk, "root", with(node(spool, "leaf"), unique("leaf", 0))),
 		queue.RunNowChange{Ref: ref(desk, "l")},
 		queue.LoadChange{Queue: desk, ID: "l"},
-		queue.ReplacePayloadChange{Receipt: held, Payload: []byte(`"after"`)},
 		queue.CheckpointChange{Receipt: held, Checkpoint: []byte("1")},
 		queue.ReapChange{Receipt: named},
 		queue.ReprocessChange{FailedName: "p"},
@@ -103,9 +102,6 @@ func refusedChanges(r queue.Receipt) []refusedChange {
 		{"load of a leased message", queue.ErrLeased, queue.LoadChange{Queue: desk, ID: "r"}},
 		{"load under a bad ID", queue.ErrInvalidName, queue.LoadChange{Queue: desk, ID: "r/r"}},
 		{"load with a bad lease", queue.ErrInvalid, queue.LoadChange{Queue: desk, ID: "l", Options: queue.LoadOptions{Lease: -7}}},
-		{"replace the payload with a stale receipt", queue.ErrStale, queue.ReplacePayloadChange{Receipt: altered(r, future), Payload: []byte("1")}},
-		{"replace the payload of a removed message", queue.ErrGone, queue.ReplacePayloadChange{Receipt: altered(r, unknown), Payload: []byte("1")}},
-		{"replace with an invalid payload", queue.ErrInvalidPayload, queue.ReplacePayloadChange{Receipt: r, Payload: []byte("{")}},
 		{"reaping of a stale receipt", queue.ErrStale, queue.ReapChange{Receipt: altered(r, future)}},
 		{"reaping of another store's receipt", queue.ErrInvalidReceipt, queue.ReapChange{Receipt: altered(r, otherStore)}},
 		{"reprocess under an unknown name", queue.ErrNotFailed, queue.ReprocessChange{FailedName: "unknown"}},
@@ -177,7 +173,7 @@ func rollbackOnConflict(s *fixture) {
 		{queue.ErrGone, good[4]},      // failed already
 		{queue.ErrDuplicate, good[5]}, // enqueued already
 		{queue.ErrFailedExists, queue.FailChange{Receipt: free, Options: queue.FailOptions{As: "e"}}}, // taken just before
-		{queue.ErrLeased, good[n-6]},                             // loaded already
+		{queue.ErrLeased, good[n-5]},                             // loaded already
 		{queue.ErrStale, good[n-3]},                              // reaped already
 		{queue.ErrNotFailed, good[n-2]},                          // reprocessed already
 		{queue.ErrNotFailed, queue.PurgeChange{FailedName: "p"}}, // reprocessed already

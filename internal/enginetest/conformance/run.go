@@ -66,6 +66,7 @@ var groups = []struct {
 	{"fail", failCases},
 	{"reap", reapCases},
 	{"checkpoint", checkpointCases},
+	{"migrate", migrateCases},
 	{"reprocess", reprocessCases},
 	{"matrix", matrixCases()},
 	{"keys", keyCases},

@@ -6,8 +6,6 @@ import (
 
 var settleCases = []testCase{
 	{"a receipt that names something else", settleOther},
-	{"a payload is replaced", settlePayload},
-	{"a payload is refused", settlePayloadRefused},
 }
 
 // A settlement is a call that takes a receipt.
@@ -26,7 +24,7 @@ func (s *fixture) settlements() []settlement {
 		{"retry at MaxFailures", func(r queue.Receipt) error { return errOf(s.Store.Retry(s.ctx, r, queue.RetryOptions{MaxFailures: 1})) }},
 		{"extend", func(r queue.Receipt) error { return errOf(s.Store.Extend(s.ctx, r, minute)) }},
 		{"fail", func(r queue.Receipt) error { return errOf(s.Store.Fail(s.ctx, r, queue.FailOptions{})) }},
-		{"replace payload", func(r queue.Receipt) error { return s.Store.ReplacePayload(s.ctx, r, []byte(`"new"`)) }},
+		{"migrate", func(r queue.Receipt) error { return s.Store.Migrate(s.ctx, r, to(`"new"`)) }},
 		{"reap", func(r queue.Receipt) error { return errOf(s.Store.Reap(s.ctx, queue.ReapOptions{Receipt: &r})) }},
 	}
 	for _, c := range settlingChanges {
@@ -51,9 +49,6 @@ var settlingChanges = []struct {
 	}},
 	{"extend", func(r queue.Receipt) queue.Change { return queue.ExtendChange{Receipt: r, Lease: minute} }},
 	{"fail", func(r queue.Receipt) queue.Change { return queue.FailChange{Receipt: r} }},
-	{"replace payload", func(r queue.Receipt) queue.Change {
-		return queue.ReplacePayloadChange{Receipt: r, Payload: []byte(`"new"`)}
-	}},
 	{"reap", func(r queue.Receipt) queue.Change { return queue.ReapChange{Receipt: r} }},
 }
 
@@ -105,44 +100,4 @@ func settleOther(s *fixture) {
 		}
 	}
 	s.ack(d.Receipt)
-}
-
-func settlePayload(s *fixture) {
-	s.puts(mail, "a", "b")
-	d := s.take(mail, "a")
-	before := s.entry(mail, "a")
-	s.replacePayload(d.Receipt, " {\"v\" : 2} ")
-	after := s.entry(mail, "a")
-	equal(s, "payload", string(after.Payload), " {\"v\" : 2} ")
-	after.Payload = before.Payload
-	after.PayloadBytes = before.PayloadBytes
-	after.Location = before.Location
-	equal(s, "the rest of the entry", entryLine(after), entryLine(before))
-	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1})
-
-	s.release(d.Receipt, 0)
-	d = s.take(mail, "a") // it keeps its position
-	equal(s, "payload", string(d.Payload), " {\"v\" : 2} ")
-	equal(s, "attempt", d.Attempt(), 2)
-	payload := []byte(`"before"`)
-	s.must(s.Store.ReplacePayload(s.ctx, d.Receipt, payload))
-	copy(payload, "xxxxxxxx")
-	s.fail(d.Receipt, "no")
-	equal(s, "payload", string(s.showFailed("a").Payload), `"before"`)
-}
-
-func settlePayloadRefused(s *fixture) {
-	s.put(mail, "a")
-	r := s.take(mail, "a").Receipt
-	for _, c := range []struct {
-		payload string
-		want    error
-	}{
-		{"", queue.ErrInvalidPayload}, {"{", queue.ErrInvalidPayload}, {"\"\xff\"", queue.ErrInvalidPayload},
-		{nested(s.MaxPayloadDepth + 1), queue.ErrInvalidPayload}, {blank(s.MaxPayloadBytes + 1), queue.ErrTooLarge},
-	} {
-		s.refuses(c.want, func() error { return s.Store.ReplacePayload(s.ctx, r, []byte(c.payload)) })
-		s.refusedAt(0, c.want, queue.ReplacePayloadChange{Receipt: r, Payload: []byte(c.payload)})
-	}
-	s.ack(r)
 }

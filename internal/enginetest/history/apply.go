@@ -59,7 +59,7 @@ func (m *Model) apply(st Step, got *Result) Result {
 		return m.claim(st, got)
 	case Load:
 		return m.load(st, got)
-	case Ack, Release, Retry, Extend, Fail, ReplacePayload, SaveCheckpoint:
+	case Ack, Release, Retry, Extend, Fail, Migrate, SaveCheckpoint:
 		return m.settle(st, got)
 	case Reap:
 		return m.reap(st, got)

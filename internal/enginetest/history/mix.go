@@ -44,7 +44,7 @@ type weight struct {
 // weights lists the steps. Those that appear several times add up.
 var weights = []weight{
 	{Enqueue, 8, 0}, {Claim, 8, 0}, {Ack, 4, 0}, {Retry, 4, 0}, {Release, 2, 0}, {Extend, 2, 0}, {Fail, 2, 0},
-	{ReplacePayload, 1, 0}, {Reap, 4, 0}, {Load, 2, 0}, {Reprocess, 3, 0}, {Purge, 1, 0}, {Clear, 1, 0},
+	{Migrate, 1, 0}, {Reap, 4, 0}, {Load, 2, 0}, {Reprocess, 3, 0}, {Purge, 1, 0}, {Clear, 1, 0},
 	{Pause, 1, 0}, {Resume, 2, 0}, {Namespace, 1, 0}, {Update, 8, 0}, {Status, 5, 0}, {List, 2, 0},
 	{ListFailed, 1, 0}, {Peek, 1, 0}, {Show, 1, 0}, {Cursor, 1, 0}, {Advance, 3, 0}, {DeleteQueue, 1, 0},
 
@@ -109,7 +109,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 	case Load:
 		st.IDs = []string{x.id(rng)}
 		x.lease(&st, rng)
-	case Ack, Release, Retry, Extend, Fail, ReplacePayload, SaveCheckpoint:
+	case Ack, Release, Retry, Extend, Fail, Migrate, SaveCheckpoint:
 		return x.settlement(op, rng, k)
 	case Reap:
 		st.Queue = ""
@@ -245,7 +245,7 @@ func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 	case Fail:
 		st.Cause = pick(rng, "", "never")
 		st.As = pick(rng, "", "", pick(rng, x.IDs...))
-	case ReplacePayload, SaveCheckpoint:
+	case Migrate, SaveCheckpoint:
 		st.Version = 1 + rng.IntN(3)
 	}
 	return st, st.Receipt != ""

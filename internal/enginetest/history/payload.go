@@ -8,7 +8,7 @@ import (
 )
 
 // Payload returns the test payload for an ID. Enqueue uses version 0, and
-// ReplacePayload later ones.
+// Migrate later ones.
 func Payload(id string, version int) []byte {
 	v := ""
 	if version != 0 {

@@ -15,7 +15,7 @@ import (
 var refusals = []error{
 	queue.ErrDuplicate, queue.ErrStale, queue.ErrGone, queue.ErrFailedExists, queue.ErrNotFailed,
 	queue.ErrNotFound, queue.ErrLeased, queue.ErrInFlight, queue.ErrWaiting, queue.ErrChildLost, queue.ErrFlowFailed,
-	queue.ErrQueueFull,
+	queue.ErrQueueFull, queue.ErrMigrated,
 }
 
 // Perform runs a step on a store. Errors that the model predicts become part of
@@ -77,8 +77,11 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 		if err == nil {
 			a, err = outcome(st, out)
 		}
-	case ReplacePayload:
-		err = s.ReplacePayload(ctx, r, Payload(r.ID, st.Version))
+	case Migrate:
+		err = s.Migrate(ctx, r, func(old []byte) (_ []byte, err error) {
+			a.Replaced, err = contentOf(r.ID, old, nil)
+			return Payload(r.ID, st.Version), err
+		})
 	case SaveCheckpoint:
 		err = s.SaveCheckpoint(ctx, r, []byte(checkpointOf(st)))
 	case Reap:

@@ -27,6 +27,9 @@ type Result struct {
 	Cursor     string      `json:"cursor,omitempty"` // cursor
 	Entries    []Entry     `json:"seen,omitempty"`   // list, list failed, peek, show
 
+	// Replaced is the payload that the function of a migration was given.
+	Replaced Content `json:"replaced,omitzero"`
+
 	// Cancelled is set if a cancel left the message processing, or a retry
 	// ended it as cancelled.
 	Cancelled bool `json:"cancelled,omitempty"`

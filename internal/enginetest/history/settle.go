@@ -112,7 +112,13 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		m.endAttempt(x, "failed", st.Cause)
 		m.end(x, failed)
 		want.Failed = name
-	case ReplacePayload:
+	case Migrate:
+		// The step is the commit. The model does not know when the payload was
+		// read, so any earlier migration may have come between the two.
+		if got.Refused == queue.ErrMigrated.Error() && x.content.Version != 0 {
+			return refused(queue.ErrMigrated)
+		}
+		want.Replaced = Content{Version: x.content.Version, Source: x.content.Source}
 		x.content = Content{Version: st.Version, Checkpoint: x.content.Checkpoint}
 	case SaveCheckpoint:
 		if x.content.Checkpoint == checkpointOf(st) {

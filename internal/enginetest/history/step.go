@@ -18,7 +18,7 @@ const (
 	Retry          = "retry"
 	Extend         = "extend"
 	Fail           = "fail"
-	ReplacePayload = "replace payload"
+	Migrate        = "migrate"
 	SaveCheckpoint = "save checkpoint"
 	Reap           = "reap" // of one claim, if there is a receipt
 	Reprocess      = "reprocess"
@@ -91,7 +91,7 @@ type Step struct {
 	Cause   string        `json:"cause,omitempty"`   // retry, fail
 	As      string        `json:"as,omitempty"`      // fail
 	Leased  bool          `json:"leased,omitempty"`  // clear
-	Version int           `json:"version,omitempty"` // replace payload, save checkpoint; ack: the result
+	Version int           `json:"version,omitempty"` // migrate, save checkpoint; ack: the result
 
 	Unhandled       bool `json:"unhandled,omitempty"`        // release
 	WithoutChildren bool `json:"without_children,omitempty"` // reprocess
@@ -122,7 +122,7 @@ type Schedule struct {
 // With returns the step with receipt filled in wherever one is required.
 func (st Step) With(receipt string) Step {
 	switch st.Op {
-	case Ack, Release, Retry, Extend, Fail, ReplacePayload, SaveCheckpoint:
+	case Ack, Release, Retry, Extend, Fail, Migrate, SaveCheckpoint:
 		st.Receipt = receipt
 	}
 	changes := st.Changes

@@ -60,7 +60,7 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 		{"ack", func() error { return s.Ack(ctx, held[0].Receipt) }},
 		{"release", func() error { return s.Release(ctx, held[1].Receipt, queue.ReleaseOptions{}) }},
 		{"fail", func() error { _, err := s.Fail(ctx, held[3].Receipt, queue.FailOptions{Cause: "c"}); return err }},
-		{"replace payload", func() error { return s.ReplacePayload(ctx, held[4].Receipt, []byte(`[2]`)) }},
+		{"migrate", func() error { return s.Migrate(ctx, held[4].Receipt, MigrateTo(`[2]`)) }},
 		{"load", func() error {
 			return Second(s.Load(ctx, "mail", held[4].Receipt.ID, queue.LoadOptions{}))
 		}},
@@ -275,4 +275,9 @@ func restoreFile(ctx context.Context, from, dir string) error {
 	}
 	defer backup.Close()
 	return Restore(ctx, backup, dir, nil)
+}
+
+// MigrateTo returns a function for Migrate that returns payload.
+func MigrateTo(payload string) func([]byte) ([]byte, error) {
+	return func([]byte) ([]byte, error) { return []byte(payload), nil }
 }

@@ -113,9 +113,9 @@ var storeScenarios = []Scenario{
 			return storetest.Second(s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no", As: "renamed"}))
 		},
 	}},
-	{Name: "replace", Setup: storetest.WithClaims, Steps: []Step{
+	{Name: "migrate", Setup: storetest.WithClaims, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return s.ReplacePayload(ctx, r["b"], []byte(`"migrated"`))
+			return s.Migrate(ctx, r["b"], storetest.MigrateTo(`"migrated"`))
 		},
 	}},
 	{Name: "checkpoint", Setup: storetest.WithClaims, Steps: []Step{

@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
 )
 
@@ -119,11 +120,13 @@ func TestClaimBatchedWithOversizedEnqueue(t *testing.T) {
 // Only the call that does not fit by itself is refused.
 func TestSmallCallsBatchedWithOversizedOne(t *testing.T) {
 	huge := []byte(`"` + strings.Repeat("x", 1<<20) + `"`)
-	for name, oversized := range map[string]func(queue.Receipt) queue.Change{
-		"enqueue": func(queue.Receipt) queue.Change {
-			return queue.EnqueueChange{Queue: "mail", Message: queue.Message{Payload: huge}}
+	for name, oversized := range map[string]func(*holdfast.Store, queue.Receipt) error{
+		"enqueue": func(s *holdfast.Store, _ queue.Receipt) error {
+			return second(s.Enqueue(t.Context(), "mail", queue.Message{Payload: huge}))
 		},
-		"replace payload": func(r queue.Receipt) queue.Change { return queue.ReplacePayloadChange{Receipt: r, Payload: huge} },
+		"migrate": func(s *holdfast.Store, r queue.Receipt) error {
+			return s.Migrate(t.Context(), r, storetest.MigrateTo(string(huge)))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, s := storetest.OnSmallDisk(t, 2)
@@ -131,7 +134,7 @@ func TestSmallCallsBatchedWithOversizedOne(t *testing.T) {
 			d.SetFree(512 << 10)
 			followUp := queue.EnqueueChange{Queue: "mail", Message: small("follow-up")}
 			errs := storetest.InOneBatch(t, d, s,
-				func() error { return second(s.Update(ctx, oversized(held[0].Receipt))) },
+				func() error { return oversized(s, held[0].Receipt) },
 				func() error { return second(s.Enqueue(ctx, "mail", small("new"))) },
 				func() error { return second(s.Update(ctx, queue.AckChange{Receipt: held[1].Receipt}, followUp)) },
 			)

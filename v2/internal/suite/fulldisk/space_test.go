@@ -210,7 +210,7 @@ func TestRepackRaces(t *testing.T) {
 		"reprocess": func(s *holdfast.Store, _ queue.Receipt) error {
 			return byname.Reprocess(ctx, s, "m001", queue.ReprocessOptions{})
 		},
-		"replace": func(s *holdfast.Store, r queue.Receipt) error { return s.ReplacePayload(ctx, r, []byte(`"new"`)) },
+		"migrate": func(s *holdfast.Store, r queue.Receipt) error { return s.Migrate(ctx, r, storetest.MigrateTo(`"new"`)) },
 		"collect": func(s *holdfast.Store, _ queue.Receipt) error {
 			if _, err := filestore.Of(s).Collect(ctx, filestore.CollectOptions{}); !errors.Is(err, holdfast.ErrDeferred) {
 				return fmt.Errorf("second Collect: %w, want ErrDeferred", err)

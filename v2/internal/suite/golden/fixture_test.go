@@ -96,7 +96,7 @@ func (f fixture) fillStates() {
 
 	running := f.start("mail", queue.Message{ID: "running", Key: "chat 1"})
 	must(f.Update(ctx, queue.ExtendChange{Receipt: running, Lease: time.Hour, Progress: []byte(`{"done":1}`)}))
-	check(f.ReplacePayload(ctx, running, []byte(`"replaced"`)))
+	check(f.Migrate(ctx, running, func([]byte) ([]byte, error) { return []byte(`"replaced"`), nil }))
 	f.add("mail", queue.Message{ID: "running", Key: "chat 1", IfExists: queue.Replace, Payload: []byte(`"newer"`)})
 	f.add("mail", queue.Message{ID: "behind", Key: "chat 1"})
 	f.add("mail", queue.Message{ID: "head", Key: "chat 2"})

@@ -27,7 +27,7 @@ func init() { roles["die in"] = dieIn }
 
 // killedIn lists the crash scenarios that TestKillInEveryTransition runs.
 var killedIn = []string{
-	"load", "release", "release-delay", "replace", "clear", "purge", "set", "pause",
+	"load", "release", "release-delay", "migrate", "clear", "purge", "set", "pause",
 	"failed-namespace", "reap-named", "groups", "import", "import-close", "import-abandon",
 	"index-flush", "index-compact", "index-delete", "collect",
 	"outcome", "run-now", "flow-enqueue", "flow-last-child", "flow-fail", "cancel-running", "flow-cancel", "periodic", "tick", "sweep",

@@ -135,6 +135,7 @@ var Kinds = []Kind{
 	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} {store}"},
 	{queue.ErrGone, "gone", ExitRefused, "holdfast status {queue} {store}"},
 	{queue.ErrLost, "lost", ExitRefused, "holdfast status {queue} {store}"},
+	{queue.ErrMigrated, "migrated", ExitRefused, "holdfast status {queue} {store}"},
 
 	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name} --namespace {namespace} {store}"},
 	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls --namespace {namespace} {store}"},

@@ -103,7 +103,7 @@ func TestTamperingIsDetected(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := q.ReplacePayload(ctx, r, []byte("1")); err != nil {
+			if err := q.Migrate(ctx, r, func([]byte) ([]byte, error) { return []byte("1"), nil }); err != nil {
 				t.Fatal(err)
 			}
 		},
