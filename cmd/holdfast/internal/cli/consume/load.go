@@ -46,6 +46,9 @@ made with --lease none. The old receipt then stops working.`,
 				return inspect.WithID(ctx, sess, s, inspect.ForWrite, args[0], args[1], func(id string) error {
 					loaded, err := s.Load(ctx, args[0], id, o)
 					u, err := ops.Resolve(ctx, s, err)
+					if u != nil && len(u.Damaged) > 0 {
+						err = u.Damaged[0]
+					}
 					if err != nil {
 						if errors.Is(err, queue.ErrDamaged) {
 							err = clierr.With(err, clierr.Details{Namespace: inspect.NamespaceOf(ctx, s, args[0])})

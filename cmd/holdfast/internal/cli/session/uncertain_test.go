@@ -143,6 +143,15 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 	}
 }
 
+func (f *uncertainStore) Load(_ context.Context, name, id string, _ queue.LoadOptions) (queue.Delivery, error) {
+	return queue.Delivery{}, f.err(queue.UncertainError{Damaged: []*queue.DamagedError{{Queue: name, ID: id, FailedName: id}}})
+}
+
+func TestUncertainLoadReportsDamage(t *testing.T) {
+	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&uncertainStore{happened: true})}
+	s.Refused(clierr.ExitRefused, "damaged", "load", "chat", "m")
+}
+
 // The error for a single change has no batch index.
 func TestRefusedCursorHasNoBatchIndex(t *testing.T) {
 	f := &refusingStore{}
