@@ -14,6 +14,10 @@ const (
 	FindingOverdueLeases FindingCode = "overdue_leases" // nobody has reaped expired leases
 	FindingOverdueTicks  FindingCode = "overdue_ticks"  // nobody has fired a due tick
 	FindingUnhandledKind FindingCode = "unhandled_kind" // workers have no handler for some messages
+
+	// FindingDamagedPayload means that claims have failed messages for a damaged
+	// payload or checkpoint, and that nobody has reprocessed or purged them.
+	FindingDamagedPayload FindingCode = "damaged_payload"
 )
 
 // Findings about the whole store.

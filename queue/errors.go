@@ -87,8 +87,9 @@ var (
 	ErrWaiting = errors.New("the message is blocked by its children")
 
 	// ErrDamaged is returned by Load, and reported in [Claimed], when a payload
-	// is missing, truncated or altered. The message is now failed. Verify,
-	// Migrate and package transfer also return it, but leave the message as it is.
+	// is missing, truncated or altered. The message is now failed, and Health
+	// reports a problem until it is reprocessed or purged. Verify, Migrate and
+	// package transfer also return the error, but leave the message as it is.
 	ErrDamaged = errors.New("the payload is damaged")
 )
 

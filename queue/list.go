@@ -61,6 +61,7 @@ type Entry struct {
 	Namespace  string
 	FailedAt   time.Time
 	Doubtful   bool // a salvage failed it: it may have been finished or replaced
+	Damaged    bool // a claim failed it: its payload or checkpoint was damaged
 
 	// EndedAt is set on a finished message: one that is no longer live.
 	EndedAt time.Time

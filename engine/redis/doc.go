@@ -76,6 +76,7 @@
 //	head QUEUE KEY⇥ID               the ready message of a key
 //	failed NAMESPACE NAME⇥ID        failed
 //	origin QUEUE NAMESPACE NAME⇥ID  failed
+//	damaged QUEUE NAMESPACE NAME⇥ID failed because of a damaged payload, for counting
 //	priority QUEUE RANK SEQ⇥ID      ready, without a group, with priority 1000 - RANK
 //	waiting QUEUE SEQ⇥ID            blocked by its children
 //	note QUEUE NAME⇥                every note

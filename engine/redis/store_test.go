@@ -116,6 +116,8 @@ func TestVerifyFindsDamage(t *testing.T) {
 		{"unreadable record", "slot q a", "r = 7"},
 		{"unknown record", "header", "redis.call('HSET', R, 'x', 'x')"},
 		{"wrong counts", "queue q", "r[8], r[9] = r[8] - 1, 1"},
+		{"wrong counts", "queue q", "r[44] = 1"},
+		{"missing index entry", "failed  b", "r[4][15], r[4][16] = false, {Damaged = true}"},
 		{"wrong counters", "queue q", "r[13] = 0"},
 		{"never issued", "header", "r.Fence = 0"},
 		{"number of payloads", "header", "redis.call('HSET', P, 'x', '1')"},

@@ -82,6 +82,7 @@ func TestWaitersWake(t *testing.T) {
 func TestVerifyFindsDamage(t *testing.T) {
 	for _, damage := range []string{
 		"UPDATE holdfast_queues SET ready = 2",
+		"UPDATE holdfast_queues SET damaged = 1",
 		"UPDATE holdfast_messages SET state = 'done'",
 		"UPDATE holdfast_messages SET key_head = 1",
 		"INSERT INTO holdfast_payloads VALUES (9, 0, '1')",

@@ -137,6 +137,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	m := *s.front()
 	payload, checkpoint, part, damage := tx.contents(q.name, id, &m)
 	if damage != "" {
+		m = *m.edited(func(x *Meta) { x.Damaged = true })
 		m.LastError = rules.CutError("damaged " + part + ": " + damage)
 		q.Counters.Damaged++
 		tx.damaged++

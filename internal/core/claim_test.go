@@ -39,6 +39,22 @@ func TestLoadFailsDamagedPayload(t *testing.T) {
 	f.equal(f.counts(), Counts{Failed: 1})
 }
 
+// The deletion of a queue ends the finding at once, not at its last step.
+func TestHealthIgnoresDamageInADeletedQueue(t *testing.T) {
+	f := newFixture(t)
+	f.put("a", "", 0)
+	f.setPayload("a", &Payload{Object: "truncated", Size: 1})
+	must(f.Claim(ctx, "q", queue.ClaimOptions{}))
+	only := queue.HealthOptions{Queues: []string{"q"}}
+	f.equal(must(f.Health(ctx, only)).Severity(), queue.Problem)
+
+	stored, _ := f.tables.tree.Get(QueueKey("q"))
+	q := stored.(Queue)
+	q.Removal = deleteQueue
+	f.tables.tree.Set(QueueKey("q"), q)
+	f.equal(len(must(f.Health(ctx, only)).Findings), 0)
+}
+
 func TestClaimErrorsRollBack(t *testing.T) {
 	for name, c := range map[string]struct {
 		inject func(*fixture)

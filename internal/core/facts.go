@@ -44,6 +44,8 @@ type QueueFacts struct {
 	Kinds          []string // of the oldest of them
 	UnhandledSince int64    // the earliest among those
 
+	Damaged uint64 // failed messages whose payload or checkpoint a claim found damaged
+
 	Bytes, FailedBytes, RetainedBytes int64
 }
 
@@ -97,6 +99,9 @@ func (q *queueTx) facts() QueueFacts {
 	}
 	if out.Status.Pending > 0 {
 		q.addUnhandledFacts(&out)
+	}
+	if out.Status.Failed > 0 { // otherwise the queue's deletion may hide them
+		out.Damaged = uint64(q.Counts.Damaged)
 	}
 	return out
 }

@@ -134,6 +134,9 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 	if m.meta().Doubtful {
 		m = *m.edited(func(x *Meta) { x.Doubtful = false })
 	}
+	if m.meta().Damaged { // the next claim checks it again
+		m = *m.edited(func(x *Meta) { x.Damaged = false })
+	}
 	m.Returned = reprocessed
 	m.Uncounted = m.Attempts
 	m.Expiries = 0

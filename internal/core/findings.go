@@ -73,6 +73,7 @@ func (j judge) tick(t DueTick) {
 func (j judge) queue(q QueueFacts) {
 	j.waiting(q)
 	j.leases(q)
+	j.damaged(q)
 	if limit := q.Status.Settings.MaxPending; limit > 0 && q.Status.Pending >= uint64(limit) {
 		j.Add(queue.Finding{
 			Code: queue.FindingQueueFull, Severity: queue.Warning, Queue: q.Name,
@@ -94,6 +95,21 @@ func (j judge) queue(q QueueFacts) {
 	if q.Bytes+q.FailedBytes+q.RetainedBytes > 0 {
 		j.Usage = append(j.Usage, Usage{q.Name, q.Bytes, q.FailedBytes, q.RetainedBytes})
 	}
+}
+
+// damaged reports the messages that claims have failed for their payloads.
+func (j judge) damaged(q QueueFacts) {
+	if q.Damaged == 0 {
+		return
+	}
+	selection := " --damaged --queue " + q.Name
+	j.Add(queue.Finding{
+		Code: queue.FindingDamagedPayload, Severity: queue.Problem, Queue: q.Name,
+		Detail: counted(q.Damaged, "message") + " failed because of a missing or damaged payload or checkpoint",
+		Remedy: "check the disk, and list them (holdfast failed ls" + selection + "); " +
+			"then put the data back and reprocess them (holdfast reprocess" + selection + "), " +
+			"or enqueue them again and purge them (holdfast failed purge" + selection + ")",
+	})
 }
 
 // waiting reports ready messages that nobody claims.

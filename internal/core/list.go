@@ -56,6 +56,7 @@ func (tx *Tx) failedEntry(namespace, name string, f Failed) queue.Entry {
 	e.FailedName = name
 	e.FailedAt = time.UnixMilli(f.FailedAt)
 	e.EndedAt = e.FailedAt
+	e.Damaged = f.Message.meta().Damaged
 	return e
 }
 

@@ -25,6 +25,10 @@ type Meta struct {
 	// Doubtful marks a failed message that a salvage could not prove unfinished.
 	Doubtful bool `json:"doubtful,omitzero"`
 
+	// Damaged marks a message that a claim has failed because its payload or
+	// checkpoint was damaged. Reprocessing removes the mark.
+	Damaged bool `json:"damaged,omitzero"`
+
 	// NotAfter is the time from which no attempt may start. BootNotAfter is the
 	// same time on the boot clock of the enqueue, if the engine has one.
 	NotAfter     int64  `json:"not_after,omitzero"`

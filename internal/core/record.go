@@ -52,6 +52,7 @@ type Counts struct {
 	Periodic int64 `json:"periodic,omitzero"` // records in periodicTable
 	Grouped  int64 `json:"grouped,omitzero"`  // live messages that have a group
 	Held     int64 `json:"held,omitzero"`     // ready messages of groups that have a HeldUntil
+	Damaged  int64 `json:"damaged,omitzero"`  // failed with Meta.Damaged
 
 	Bytes         int64 `json:"bytes,omitzero"` // of the payloads of live messages
 	FailedBytes   int64 `json:"failed_bytes,omitzero"`
@@ -86,6 +87,9 @@ func (c *Counts) add(m *Message, n int64) {
 	}
 	if m.State != queue.Failed && m.meta().Group != "" {
 		c.Grouped += n
+	}
+	if m.State == queue.Failed && m.meta().Damaged {
+		c.Damaged += n
 	}
 	if m.State == queue.Failed {
 		c.FailedBytes += n * m.Payload.Size

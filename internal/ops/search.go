@@ -29,6 +29,7 @@ type Filter struct {
 	Since, Until time.Time // as in queue.ListOptions; they select finished messages only
 
 	ErrorGroup string  // the ID of a [FailureGroup]; selects failed messages only
+	Damaged    bool    // selects the failed messages that have Entry.Damaged
 	Namespace  *string // of failed messages
 }
 
@@ -63,6 +64,9 @@ func (f Filter) matcher() func(queue.Entry) bool {
 	}
 	return func(e queue.Entry) bool {
 		if f.Namespace != nil && e.Namespace != *f.Namespace {
+			return false
+		}
+		if f.Damaged && !e.Damaged {
 			return false
 		}
 		name := e.FailedName
@@ -109,7 +113,7 @@ func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, b
 	size := batchSize
 	for len(sources) > 0 && len(out.Entries) < limit && budget > 0 {
 		wanted := limit - len(out.Entries)
-		if f.Text == "" && f.ErrorGroup == "" && f.Namespace == nil {
+		if f.Text == "" && f.ErrorGroup == "" && !f.Damaged && f.Namespace == nil {
 			size = min(wanted, batchSize)
 		}
 		p, err := f.list(ctx, s, sources[0], position, size)

@@ -34,6 +34,7 @@ type Entry struct {
 	LiveChildren int               `json:"live_children,omitempty"`
 	LostChild    bool              `json:"lost_child,omitempty" doc:"a required child expired, or was cancelled or purged"`
 	Doubtful     bool              `json:"doubtful,omitempty" doc:"a salvage failed it: it may have been finished or replaced"`
+	Damaged      bool              `json:"damaged,omitempty" doc:"a claim failed it: its payload or checkpoint was damaged"`
 	Blocker      *Blocker          `json:"blocker,omitempty" doc:"why a pending message waits; not set in listings"`
 	Progress     json.RawMessage   `json:"progress,omitempty" doc:"last reported by the running attempt"`
 	Cancelling   bool              `json:"cancelling,omitempty" doc:"cancelled, but still processing"`
@@ -84,6 +85,7 @@ func EntryOf(e queue.Entry) Entry {
 		PayloadBytes: e.PayloadBytes, Object: e.Location,
 		Kind: e.Kind, Headers: e.Headers, Priority: e.Priority, Progress: e.Progress, Cancelling: e.Cancelling,
 		Parent: e.Parent, Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild, Doubtful: e.Doubtful,
+		Damaged:    e.Damaged,
 		Checkpoint: e.Checkpoint, Steps: StepsOf(e.Checkpoint), UncountedExpiries: e.UncountedExpiries,
 		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: e.Returned,
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),

@@ -928,6 +928,8 @@ export interface components {
             checkpoint?: unknown;
             /** @description the number of its children in a flow */
             children?: number;
+            /** @description a claim failed it: its payload or checkpoint was damaged */
+            damaged?: boolean;
             deadline: string | null;
             /** @description a salvage failed it: it may have been finished or replaced */
             doubtful?: boolean;
@@ -1074,7 +1076,7 @@ export interface components {
             since?: string;
         };
         /** @enum {string} */
-        FindingCode: "unclaimed" | "paused" | "limited" | "unreadable" | "queue_full" | "importing" | "overdue_leases" | "overdue_ticks" | "unhandled_kind" | "suspect_clock" | "low_space" | "stuck_lock" | "needs_recovery" | "too_few_replicas" | "unavailable" | "damaged_index" | "async_replicas" | "no_sentinel";
+        FindingCode: "unclaimed" | "paused" | "limited" | "unreadable" | "queue_full" | "importing" | "overdue_leases" | "overdue_ticks" | "unhandled_kind" | "suspect_clock" | "low_space" | "stuck_lock" | "needs_recovery" | "too_few_replicas" | "unavailable" | "damaged_index" | "async_replicas" | "no_sentinel" | "damaged_payload";
         FlowIn: {
             /** @description messages to run before this one; a flow has at most 5,000 messages and 16 levels */
             children?: components["schemas"]["FlowIn"][];
@@ -1188,6 +1190,8 @@ export interface components {
             checkpoint?: unknown;
             /** @description the number of its children in a flow */
             children?: number;
+            /** @description a claim failed it: its payload or checkpoint was damaged */
+            damaged?: boolean;
             deadline: string | null;
             /** @description a salvage failed it: it may have been finished or replaced */
             doubtful?: boolean;
@@ -1673,6 +1677,8 @@ export interface components {
             checkpoint?: unknown;
             /** @description the number of its children in a flow */
             children?: number;
+            /** @description a claim failed it: its payload or checkpoint was damaged */
+            damaged?: boolean;
             deadline: string | null;
             /** @description a salvage failed it: it may have been finished or replaced */
             doubtful?: boolean;

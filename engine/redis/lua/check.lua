@@ -116,7 +116,7 @@ local function checkQueue(key, name)
   local function size(of) return q:index(of):count(LAST) end
   checkIndexed(index('queue '), number(q.Revision) .. '\t' .. name)
   check(n.ready == size('ready') + size('grouped') and n.scheduled == size('scheduled') and n.blocked == size('blocked')
-    and n.processing == size('processing') and n.failed == size('origin')
+    and n.processing == size('processing') and n.failed == size('origin') and n.damaged == size('damaged')
     and n.periodic == size('periodic') and n.waiting == size('waiting') and n.expiring == size('expiring'), 'wrong counts in', key)
   check(n.failed == c.Failed - c.Reprocessed - c.Purged and n.ready + n.scheduled + n.blocked + n.processing
     == c.Enqueued + c.Reprocessed - c.Superseded - c.Completed - c.Failed - c.Cleared - c.Cancelled - c.Expired, 'wrong counters in', key)
@@ -142,6 +142,7 @@ local function checkFailed(key, namespace, name)
   local q, member = tx.queue(f.Queue), namespace .. ' ' .. name .. '\t' .. f.ID
   checkIndexed(index('failed '), member)
   checkIndexed(q:index('origin'), member)
+  if meta(f.Message).Damaged then checkIndexed(q:index('damaged'), member) end
   q:checkMessage(key, f.ID, f.Message)
   local n = q:outcomeNote(f.ID, f.Message.Generation)
   check(n.FailedName == name and (n.Namespace or '') == namespace, 'an outcome does not match', key)
@@ -177,9 +178,10 @@ local function checkEntry(key)
   local e = index(prefix):entry(sub(key, #prefix + 1))
   if kind == 'queue' then
     if not tx.queue(e.id).stored or number(tx.queue(e.id).Revision) ~= e.key then mismatch(e) end
-  elseif kind == 'failed' or kind == 'origin' then
+  elseif kind == 'failed' or kind == 'origin' or kind == 'damaged' then
     local _, _, f = tx.resolveFailed(e)
-    if kind == 'origin' and f.Queue ~= name then mismatch(e) end
+    if kind ~= 'failed' and f.Queue ~= name then mismatch(e) end
+    if kind == 'damaged' and not meta(f.Message).Damaged then mismatch(e) end
   elseif kind == 'note' or kind == 'periodic' then
     if e.id ~= '' or not get(plainRecord, prefix .. e.key) then mismatch(e) end
   elseif kind == 'ended' or kind == 'recent' then

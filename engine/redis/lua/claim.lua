@@ -101,8 +101,7 @@ function Queue:deliver(id, s, o, out)
   local payload, checkpoint, part, damage = tx.contents(m)
   if damage then
     m.LastError = 'damaged ' .. part .. ': ' .. damage
-    self:count('Damaged')
-    out.Damaged[#out.Damaged + 1] = {Queue = self.name, ID = id, FailedName = self:giveUp(id, s, m), Reason = damage}
+    out.Damaged[#out.Damaged + 1] = {Queue = self.name, ID = id, FailedName = self:failDamaged(id, s, m), Reason = damage}
     return false
   end
   if leased(m) then -- a takeover is a reap and a claim in one

@@ -69,6 +69,7 @@ function Queue:facts()
   out.RateLimited = select(2, self:allowance()) ~= nil
   if out.Status.Processing > 0 then self:addLeaseFacts(out) end
   if out.Status.Pending > 0 then self:addUnhandledFacts(out) end
+  if out.Status.Failed > 0 then out.Damaged = n.damaged end -- otherwise the queue's deletion may hide them
   return out
 end
 

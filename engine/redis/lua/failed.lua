@@ -39,6 +39,12 @@ function Queue:giveUp(id, s, m)
   return name
 end
 
+-- failDamaged is giveUp for a message whose payload or checkpoint is damaged.
+function Queue:failDamaged(id, s, m)
+  self:count('Damaged')
+  return self:giveUp(id, s, edited(m, {Damaged = true}))
+end
+
 function Queue:writeFailed(namespace, name, f, present)
   local member = namespace .. ' ' .. name .. '\t' .. f.ID
   set(failedRecord, failedKey(namespace, name), present and f)
@@ -47,6 +53,11 @@ function Queue:writeFailed(namespace, name, f, present)
   local n, sign = self.Counts, present and 1 or -1
   n.failed = n.failed + sign
   n.failedBytes = n.failedBytes + sign * f.Message.Size
+  if meta(f.Message).Damaged then
+    self.Extended = true -- or encodeQueue would leave out the count
+    n.damaged = n.damaged + sign
+    self:index('damaged'):set(member, present) -- lets Verify check the count in one step
+  end
 end
 
 -- addFailed changes m, which must be a copy, and returns its outcome.
@@ -77,7 +88,7 @@ function tx.failure(namespace, name, only)
 end
 
 -- resolveFailed returns the namespace, name and record for an entry of the
--- failed or origin index.
+-- failed, origin or damaged index.
 function tx.resolveFailed(e)
   local f = get(failedRecord, 'failed ' .. e.key)
   if not f or f.ID ~= e.id then mismatch(e) end
@@ -99,6 +110,7 @@ function tx.reprocess(name, o)
   if owner and owner.Generation ~= m.Generation then refuse('uniqueHeld', f.Queue, owner.ID) end
   if x.LostChild then m = edited(m, {LostChild = false}) end
   if x.Doubtful then m = edited(m, {Doubtful = false}) end
+  if x.Damaged then m = edited(m, {Damaged = false}) end -- the next claim checks it again
   m.Returned, m.Uncounted, m.Expiries = 'reprocessed', m.Attempts, 0
   if x.Checkpoint then m = edited(m, {UncountedExpiries = 0}) end
   if x.Checkpoint and o.FromStart then

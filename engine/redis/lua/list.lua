@@ -23,6 +23,7 @@ end
 function tx.failedEntry(namespace, name, f)
   local e = tx.entry(f.Queue, f.ID, f.Message)
   e.Namespace, e.FailedName, e.FailedAt, e.EndedAt = namespace, name, f.FailedAt, f.FailedAt
+  e.Damaged = meta(f.Message).Damaged
   return e
 end
 

@@ -88,7 +88,10 @@ local NO_PAUSE = {At = 0, Until = 0}
 
 local queueRecord = {
   encode = checkTable,
-  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE or #a == #EMPTY_QUEUE + 16) and a end,
+  decode = function(a)
+    local extra = #checkTable(a) - #EMPTY_QUEUE
+    return assert(extra == 0 or extra == 16 or extra == 17) and a
+  end,
 }
 
 local function encodeQueue(q)
@@ -105,6 +108,7 @@ local function encodeQueue(q)
     a[34], a[35], a[36], a[37] = q.Pause.At, q.Pause.Until, n.expiring, c.Expired
     a[38], a[39], a[40], a[41], a[42] = n.grouped, n.held, q.Groups.LastTurn, q.Groups.UngroupedTurn, q.Groups.ReviewBefore
     a[43] = n.retainedBytes
+    if n.damaged ~= 0 then a[44] = n.damaged end
   end
   return a
 end
@@ -119,6 +123,7 @@ local function decodeQueue(a)
       ready = a[8], scheduled = a[9], blocked = a[10], processing = a[11], failed = a[12],
       bytes = a[26], failedBytes = a[27], waiting = a[29] or 0, periodic = a[30] or 0,
       expiring = a[36] or 0, grouped = a[38] or 0, held = a[39] or 0, retainedBytes = a[43] or 0,
+      damaged = a[44] or 0,
     },
     Counters = {
       Enqueued = a[13], Superseded = a[14], Claimed = a[15], Completed = a[16], Retried = a[17], Released = a[18],

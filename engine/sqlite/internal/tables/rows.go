@@ -104,7 +104,7 @@ func (r *queueRow) columns(list []column) []column {
 		{"paused_at", &r.Pause.At}, {"paused_until", &r.Pause.Until},
 		{"expiring", &n.Expiring}, {"total_expired", &c.Expired}, {"max_pending", &s.MaxPending},
 		{"waiting_since", &r.WaitingSince}, {"live_bytes", &n.Bytes}, {"failed_bytes", &n.FailedBytes},
-		{"retained_bytes", &n.RetainedBytes},
+		{"retained_bytes", &n.RetainedBytes}, {"damaged", &n.Damaged},
 	}...)
 }
 

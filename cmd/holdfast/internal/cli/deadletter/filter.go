@@ -18,12 +18,14 @@ import (
 // filterFlags selects failed messages.
 type filterFlags struct {
 	queue, namespace, match, errorGroup string
+	damaged                             bool
 	selected                            inspect.SelectFlags
 }
 
 func (f *filterFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.match, "match", "", "select by `TEXT` in the name, ID, key or error, ignoring case")
 	cmd.Flags().StringVar(&f.errorGroup, "error-group", "", "select the error group with this `ID` from \"failed groups\"")
+	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "select the messages that failed because of a damaged payload or checkpoint")
 	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
 	cmd.Flags().StringVar(&f.namespace, "namespace", "", "look only in this failed `NAMESPACE`")
 	f.selected.Add(cmd)
@@ -35,7 +37,7 @@ func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out ops.Filter
 	if err := session.NotEmpty(cmd.Flags(), "match", "error-group", "queue"); err != nil {
 		return out, err
 	}
-	out = ops.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, ErrorGroup: f.errorGroup}
+	out = ops.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, ErrorGroup: f.errorGroup, Damaged: f.damaged}
 	if err := f.selected.Apply(cmd, &out); err != nil {
 		return out, err
 	}

@@ -87,7 +87,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&b.all, "all", false, "select all failed messages")
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		filtered := b.match != "" || b.errorGroup != "" || b.selected != inspect.SelectFlags{}
+		filtered := b.match != "" || b.errorGroup != "" || b.damaged || b.selected != inspect.SelectFlags{}
 		named := !filtered && !b.all
 		queues := args
 		if named {
@@ -98,7 +98,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 		case err != nil:
 			return err
 		case named && len(args) == 0, filtered && b.all:
-			return clierr.Usagef("give either IDs, a filter (--match, --error-group, --group, --kind, --since, --until) or --all")
+			return clierr.Usagef("give either IDs, a filter (--match, --error-group, --damaged, --group, --kind, --since, --until) or --all")
 		case b.withoutChildren && !named:
 			return clierr.Usagef("--without-children requires IDs; it cannot be combined with a filter or --all")
 		}
