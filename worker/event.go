@@ -199,4 +199,7 @@ func (e Event) attrs(cause string) []slog.Attr {
 // damaged reports a message that a claim failed.
 func (w *worker) damaged(d *queue.DamagedError) {
 	w.emit(Event{Kind: EventDamaged, Queue: d.Queue, ID: d.ID, FailedName: d.FailedName, Err: d}, "")
+	if w.untilIdle != nil {
+		w.untilIdle.noteDamage(d)
+	}
 }

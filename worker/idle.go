@@ -17,6 +17,12 @@ import (
 // and zero if none is expected. While other workers hold leases, that time is at
 // most one Lease away, because those workers may be dead.
 //
+// If its claims have failed messages for a damaged payload or checkpoint, it
+// finishes the other work and then returns an error that wraps the first
+// *[queue.DamagedError], and so [queue.ErrDamaged]. next is valid with that
+// error. Any other error takes its place. A message that fails for another
+// reason is not an error.
+//
 // For a time budget, give ctx a deadline. The worker then drains as Run does,
 // and that is not an error. Without one, it runs for as long as producers or
 // schedules add messages as fast as it handles them.
@@ -41,7 +47,11 @@ func (p *Pool) RunUntilIdle(ctx context.Context) (next time.Time, err error) {
 		return time.Time{}, err
 	}
 	w.collectOnce(ctx)
-	return w.nextWork()
+	next, err = w.nextWork()
+	if err != nil {
+		return time.Time{}, err
+	}
+	return next, w.untilIdle.damageError()
 }
 
 // untilIdle is the additional state of RunUntilIdle.
@@ -50,6 +60,28 @@ type untilIdle struct {
 	reaped  bool // every queue has been reaped once
 	checks  callBackoff
 	snoozed map[queue.Ref]bool
+
+	damaged      int // messages that claims have failed
+	firstDamaged *queue.DamagedError
+}
+
+// noteDamage records a message that a claim has failed.
+func (u *untilIdle) noteDamage(d *queue.DamagedError) {
+	if u.damaged == 0 {
+		u.firstDamaged = d
+	}
+	u.damaged++
+}
+
+// damageError describes the messages that claims have failed, or returns nil.
+func (u *untilIdle) damageError() error {
+	switch u.damaged {
+	case 0:
+		return nil
+	case 1:
+		return u.firstDamaged
+	}
+	return fmt.Errorf("%d messages were damaged; the first is %w", u.damaged, u.firstDamaged)
 }
 
 // maxIdleWakeups ends RunUntilIdle if the store keeps reporting work that no

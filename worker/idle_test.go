@@ -33,6 +33,29 @@ func (s *fixture) claimElsewhere(lease time.Duration) {
 	must(s.store.Claim(s.t.Context(), "mail", queue.ClaimOptions{Lease: lease}))
 }
 
+func TestRunUntilIdleReportsDamageAfterItsOtherWork(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("bad-1", "bad-2", "good")
+		s.schedule("later", time.Hour)
+		s.tap.after = func(_ string, outs []queue.Applied, err error) ([]queue.Applied, error) {
+			last := &outs[len(outs)-1].Claimed
+			if len(last.Deliveries) == 1 && last.Deliveries[0].Receipt.ID != "good" {
+				r := last.Deliveries[0].Receipt
+				name := must(s.store.Fail(s.t.Context(), r, queue.FailOptions{}))
+				*last = queue.Claimed{Damaged: []*queue.DamagedError{{Queue: "mail", ID: r.ID, FailedName: name}}}
+			}
+			return outs, err
+		}
+		next, err := RunUntilIdle(s.t.Context(), queue.New[string](s.tap, "mail"), succeed, s.options(Options{}))
+		first, _ := errors.AsType[*queue.DamagedError](err)
+		if !errors.Is(err, queue.ErrDamaged) || first.ID != "bad-1" {
+			s.t.Fatalf("got %v, want the damage of bad-1", err)
+		}
+		want(s.t, "events", s.seen(), []string{"damaged bad-1", "damaged bad-2", "acked good"})
+		want(s.t, "next", next.Sub(s.began), time.Hour)
+	})
+}
+
 func TestRunUntilIdle(t *testing.T) {
 	for _, c := range []struct {
 		name           string

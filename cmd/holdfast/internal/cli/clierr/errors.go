@@ -35,6 +35,8 @@ var (
 	ErrDeclined  = errors.New("not confirmed")
 	errNothing   = errors.New("nothing to do")
 	ErrTimedOut  = errors.New("timed out")
+
+	ErrDamagedPayloads = errors.New("failed because of a damaged payload")
 )
 
 // Errors for a message that has not completed.

@@ -47,6 +47,7 @@ var Kinds = []Kind{
 	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} {store}"},
 	{ErrDemo, "demo", ExitOperator, "holdfast demo --keep"},
 	{ErrFaults, "faults", ExitOperator, ""},
+	{ErrDamagedPayloads, "damaged_payload", ExitOperator, "holdfast health {queue} {store}"},
 	{ErrUnsuitableDir, "unsuitable_dir", ExitOperator, "df {dir}"},
 	{ErrKillTest, "kill_test", ExitOperator, "holdfast version --json"},
 	{ErrPowerTest, "power_test", ExitOperator, "holdfast doctor {store}"},

@@ -40,6 +40,7 @@ type ending struct {
 	reached    bool      // --until-complete or --until-idle ended it, and not a signal
 	overBudget bool      // --budget did
 	next       time.Time // when work is due, after --until-idle; zero: never
+	damaged    int64     // messages that its claims failed for a damaged payload
 }
 
 // consume runs the worker until it has drained and all its commands have ended.
@@ -53,9 +54,17 @@ func (c *command) consume(ctx context.Context, s session.Store, w config) (end e
 		})
 	}
 	w.options.Logger = c.log
+	w.options.Observe = func(e worker.Event) {
+		if e.Kind == worker.EventDamaged {
+			end.damaged++
+		}
+	}
 	q := queue.New[json.RawMessage](s, w.queue)
 	if w.untilIdle {
 		end.next, err = worker.RunUntilIdle(c.claiming, q, c.handle, w.options)
+		if errors.Is(err, queue.ErrDamaged) { // the run has ended normally; see end.damaged
+			err = nil
+		}
 		end.reached = ctx.Err() == nil || context.Cause(ctx) == errBudget
 	} else {
 		err = worker.Run(c.claiming, q, c.handle, w.options)
@@ -85,6 +94,12 @@ func awaitComplete(ctx context.Context, s session.Store, name string) error {
 	}
 	_, err := session.Wait(ctx, s, only, quiet)
 	return err
+}
+
+// reportDamage prints the number of damaged messages and sets the exit code to 3.
+func (end ending) reportDamage(sess *session.Session, w config) {
+	err := fmt.Errorf("%s in %s %w", display.Plural(end.damaged, "message"), w.queue, clierr.ErrDamagedPayloads)
+	sess.Report(clierr.With(err, clierr.Details{Queue: w.queue}))
 }
 
 // log reports the ending as the last JSON line.

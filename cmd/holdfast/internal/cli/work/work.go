@@ -64,6 +64,9 @@ HOLDFAST_ID. Its exit status decides what happens to the message:
 After HTTP 429, use: echo "pause-group 60" >&2; exit 75
 A long job can resume after a crash; see "holdfast step --help".
 
+With --until-idle or --until-complete, the worker exits with 0 even if messages
+failed. If it met a damaged payload, it does its other work and exits with 3.
+
 The worker renews leases and logs to stderr. Press Ctrl-C once to let running
 commands finish, or twice to kill them. See "holdfast help workers" for the
 environment, results and signals.`,
@@ -147,8 +150,8 @@ environment, results and signals.`,
 	flags.StringArrayVar(&w.kinds, "kind", nil, "handle only this `KIND` and leave others to other workers; repeatable")
 	flags.StringVar(&o.Label, "label", "", "a `NAME` for this worker, shown by ls and show (default: HOST:PID)")
 	flags.BoolVar(&w.recover, "recover", false, "recover the store automatically after a crash")
-	flags.BoolVar(&w.untilComplete, "until-complete", false, "exit with 0 once nothing is pending or processing, even if messages failed")
-	flags.BoolVar(&w.untilIdle, "until-idle", false, "run what is ready, print when more is due and exit with 0; for cron")
+	flags.BoolVar(&w.untilComplete, "until-complete", false, "exit once nothing is pending or processing")
+	flags.BoolVar(&w.untilIdle, "until-idle", false, "run what is ready, print when more is due and exit; for cron")
 	flags.DurationVar(&w.budget, "budget", 0, "with --until-idle, stop claiming after this long, and --drain")
 	flags.BoolVarP(&w.verbose, "verbose", "v", false, "also log completed messages")
 	return cmd
@@ -210,6 +213,12 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 		sess.WarnMisspelled(ctx, s, w.queue)
 		sess.Tip("processing messages from %s; press Ctrl-C to stop", w.queue)
 		end, err := c.consume(ctx, s, w)
+		if end.damaged > 0 && (w.untilComplete || w.untilIdle) {
+			defer func() { // however the run has ended, and after its summary
+				flushLog()
+				end.reportDamage(sess, w)
+			}()
+		}
 		if err != nil || !end.reached {
 			return err
 		}
