@@ -4,6 +4,11 @@
 // v2 store, which has leases, retries and consistent status and needs no hard
 // links.
 //
+// The JavaScript programs should use version 0.26.7. Versions before 0.7.0, such
+// as 0.3.0, have no claims and lose entries in a shared directory. The npm
+// package's enqueue can throw for an entry that a consumer has already claimed;
+// docs/guides/from-v1.md says what the producer should do.
+//
 // Delivery is at least once. A crash never loses an entry for which Enqueue
 // succeeded, or brings back one for which Ack succeeded.
 //
