@@ -3,6 +3,10 @@
 // Links, images and the documentation paths named in Go source must exist. So
 // must the holdfast commands and flags in shell blocks and inline code.
 //
+// So must the tests that the pages in docs/internals cite. A citation names a
+// test function, TestConformance/GROUP, TestConformance/GROUP/CASE or
+// TestScripts/file-NAME.txtar. Other subtests cannot be checked and are refused.
+//
 // # Go blocks
 //
 // Every Go block under docs is compiled. One with a package clause is a whole
