@@ -65,6 +65,7 @@ func (f fixture) importRareStates() {
 			if m.Meta != nil {
 				m.Meta = new(*m.Meta)
 				m.Meta.Doubtful = m.State == queue.Failed
+				m.Meta.Damaged = m.State == queue.Failed
 				m.Meta.Awaited = m.State != queue.Failed
 			}
 		})
