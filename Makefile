@@ -3,15 +3,18 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence termux weight cross interop bench backlogs fleet demo module release man api golden
+.PHONY: help check check-all test race fuzz evidence termux weight cross interop bench backlogs fleet demo module release man api golden
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9-]+:.*## / { printf "  make %-25s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-check: ## everything that .ci/run does: formatting, vet, staticcheck, cross builds, demo, fuzz, race, tests
+check: ## run .ci/run: linters, the tests, Redis, the browser, Node and the Android build (needs root)
 	.ci/run
 
-test: ## run every test
+check-all: ## run what .ci/run leaves out: the tests without sampling, fuzzing, f2fs, other drivers and systems
+	.ci/check-all
+
+test: ## run every test, with a sample of the repetitions
 	$(GO) test ./...
 
 race: ## run every test under the race detector (needs a C compiler)
@@ -25,11 +28,11 @@ EVIDENCE = $(addprefix evidence-,file v1 memory sqlite drivers power f2fs f2fs-s
 .PHONY: $(EVIDENCE)
 
 # RECORD runs a command and writes its result to the part's row of docs/evidence.md.
-RECORD = HOLDFAST_REQUIRE_ALL=1 .ci/evidence $(@:evidence-%=%)
+RECORD = HOLDFAST_REQUIRE_ALL=1 HOLDFAST_FULL=1 .ci/evidence $(@:evidence-%=%)
 EXHAUSTIVE = HOLDFAST_EXHAUSTIVE=1 $(RECORD)
 VALKEY = HOLDFAST_REDIS_SERVER=$$(.ci/redis valkey9)
 
-evidence: ## run all the parts below and update docs/evidence.md (needs root and the packages of .ci/run)
+evidence: ## run all the parts below and update docs/evidence.md (needs root and the packages of .ci/setup)
 	$(MAKE) -k $(EVIDENCE)
 
 evidence-file: ## explore every crash point, fault and kind of damage of the file engine
@@ -88,7 +91,7 @@ termux: ## run the Android build under qemu in a Termux-like root (see .ci/termu
 weight: ## print the Android binaries' sizes and the compiler's peak memory (needs GNU time)
 	.ci/weight --memory
 
-cross: ## compile for the systems that .ci/run covers only in part
+cross: ## compile for the systems that check-all covers only in part
 	set -e; for t in darwin/arm64 freebsd/amd64 linux/arm; do \
 		GOOS=$${t%/*} GOARCH=$${t#*/} CGO_ENABLED=0 $(GO) build ./...; done
 	set -e; for os in openbsd netbsd; do \

@@ -43,7 +43,7 @@ jobs:
           init-shell: none
       - name: Load kernel modules for the container
         run: sudo modprobe --all loop fuse xfs btrfs overlay binfmt_misc
-      # .ci/run needs Debian's packages, including Chromium and a kernel for qemu.
+      # .ci/run needs Debian's packages, including Chromium and qemu.
       # --privileged allows mounts, loop devices and binfmt_misc. --init reaps the
       # orphans of killed processes. The /tmp volume keeps stores off overlayfs.
       - name: Run .ci/run

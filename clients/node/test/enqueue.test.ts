@@ -58,8 +58,12 @@ serverTest("errors are typed, and invalid input changes nothing", async (f) => {
   });
 });
 
-serverTest("nothing is sent to another user's socket", async (f) => {
-  if (process.geteuid?.() !== 0) return; // only root can give a file away
+serverTest("nothing is sent to another user's socket", async (f, t) => {
+  if (process.geteuid?.() !== 0) {
+    const reason = "only root can give a file away";
+    assert.notEqual(process.env.HOLDFAST_REQUIRE_ALL, "1", reason);
+    return t.skip(reason);
+  }
   lchownSync(f.socketPath, 65534, 65534);
   const client = new Client({ socketPath: f.socketPath, token: f.token, retryMs: 0 });
   await assert.rejects(client.enqueue("q", { payload: 1 }), { message: /belongs to another user/, uncertain: false });

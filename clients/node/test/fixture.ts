@@ -14,11 +14,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Client, type Handler, type Ref, type WorkOptions } from "holdfast-client";
 
 /** Registers a test that has its own server, whose queue is "q". */
-export function serverTest(name: string, body: (f: Fixture) => Promise<void>): void {
+export function serverTest(name: string, body: (f: Fixture, t: TestContext) => Promise<void>): void {
   test(name, { timeout: 120_000 }, async (t) => {
     const f = new Fixture(t);
     await f.start();
-    await body(f);
+    await body(f, t);
   });
 }
 

@@ -28,7 +28,7 @@ func TestRunPatternsMatchTests(t *testing.T) {
 		}
 	}
 	scripts := readFiles(t, fsys, "docs/internals", ".md")
-	for _, name := range []string{"Makefile", ".ci/run", "CONTRIBUTING.md"} {
+	for _, name := range []string{"Makefile", ".ci/run", ".ci/check-all", "CONTRIBUTING.md"} {
 		text, err := fs.ReadFile(fsys, name)
 		check(t, err)
 		scripts[name] = string(text)
