@@ -10,8 +10,6 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.45.0"
 	"go.opentelemetry.io/otel/trace"
 
-	"example.com/holdfast/internal/attach"
-	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
 
@@ -27,16 +25,16 @@ var errPanicked = errors.New("the handler panicked")
 func Middleware(o Options) worker.Middleware {
 	t := newTracer(o)
 	return func(next worker.Handler[json.RawMessage]) worker.Handler[json.RawMessage] {
-		return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+		return func(ctx context.Context, job *worker.Job[json.RawMessage]) error {
 			origin := trace.WithNewRoot()
-			if sent := t.carried(m.Headers); sent.IsValid() {
+			if sent := t.carried(job.Headers); sent.IsValid() {
 				origin = trace.WithLinks(trace.Link{SpanContext: sent})
 			}
-			ctx = t.propagator.Extract(ctx, propagation.MapCarrier(m.Headers))
-			ctx, span := t.start(ctx, "process", m.Receipt.Queue, origin, trace.WithSpanKind(trace.SpanKindConsumer), trace.WithAttributes(
-				semconv.MessagingMessageID(m.ID),
-				attribute.String("messaging.holdfast.kind", m.Kind),
-				attribute.Int64("messaging.holdfast.attempt", int64(m.Attempt())),
+			ctx = t.propagator.Extract(ctx, propagation.MapCarrier(job.Headers))
+			ctx, span := t.start(ctx, "process", job.Receipt.Queue, origin, trace.WithSpanKind(trace.SpanKindConsumer), trace.WithAttributes(
+				semconv.MessagingMessageID(job.ID),
+				attribute.String("messaging.holdfast.kind", job.Kind),
+				attribute.Int64("messaging.holdfast.attempt", int64(job.Attempt())),
 			))
 			defer span.End()
 			err := errPanicked // until next returns
@@ -47,8 +45,8 @@ func Middleware(o Options) worker.Middleware {
 					setError(span, err)
 				}
 			}()
-			err = next(ctx, m)
-			m.OnAck(t.inject(ctx, attach.Of(m).TakeFollowUps())...)
+			err = next(ctx, job)
+			job.OnAck(t.inject(ctx, job.TakeFollowUps())...)
 			return err
 		}
 	}

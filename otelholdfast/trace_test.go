@@ -21,6 +21,7 @@ import (
 	"example.com/holdfast/otelholdfast"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
+	"example.com/holdfast/worker/workertest"
 )
 
 func recording() (otelholdfast.Options, *tracetest.SpanRecorder) {
@@ -49,7 +50,7 @@ func Example() {
 
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	err := worker.Run(ctx, mail, func(_ context.Context, m *queue.Received[string]) error {
+	err := worker.Run(ctx, mail, func(_ context.Context, m *worker.Job[string]) error {
 		if m.Value == "welcome" {
 			m.OnAck(queue.EnqueueChange{Queue: "mail", Message: queue.Message{Payload: []byte(`"tips"`)}})
 		} else {
@@ -134,12 +135,12 @@ func TestSpanStatus(t *testing.T) {
 	}
 	check("refused enqueue", codes.Error)
 	for name, want := range map[string]codes.Code{"ack": codes.Unset, "snooze": codes.Unset, "retry": codes.Error, "fail": codes.Error, "panic": codes.Error} {
-		r := worker.Try(t.Context(), func(context.Context, *queue.Received[int]) error {
+		r := workertest.Try(t.Context(), func(context.Context, *worker.Job[int]) error {
 			if name == "panic" {
 				panic(name)
 			}
 			return map[string]error{"snooze": worker.Snooze(1), "retry": errors.New("no"), "fail": worker.Fail(nil)}[name]
-		}, 1, worker.TryOptions{Options: worker.Options{Middleware: []worker.Middleware{otelholdfast.Middleware(o)}}})
+		}, 1, workertest.TryOptions{Options: worker.Options{Middleware: []worker.Middleware{otelholdfast.Middleware(o)}}})
 		if string(r.Action) != name && !r.Panicked {
 			t.Errorf("%s: action %s", name, r.Action)
 		}

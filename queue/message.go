@@ -195,9 +195,6 @@ type Delivery struct {
 	// happened before it last changed.
 	Checkpoint        []byte
 	UncountedExpiries uint64
-
-	//lint:ignore U1000 package attach reaches it through a promoted method
-	attachment // what a handler attaches, and its link to the worker
 }
 
 // Attempt returns the number of claims of this generation, including this one.

@@ -1,6 +1,10 @@
 package queue
 
-import "time"
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+)
 
 // A Ref identifies one generation of a message.
 type Ref struct {
@@ -43,4 +47,32 @@ type Outcome struct {
 	FailedName string    // Failed: empty once the message is purged
 	Namespace  string    // of FailedName
 	EndedAt    time.Time // zero while it is live or unknown
+}
+
+// ResultOf decodes the result of a completed message. It returns ErrNotFound if
+// the outcome has no result, and ErrInvalidPayload if that is not a valid T.
+func ResultOf[T any](o Outcome) (value T, _ error) {
+	if len(o.Result) == 0 {
+		return value, &noResultError{o}
+	}
+	if err := json.Unmarshal(o.Result, &value); err != nil {
+		return value, fmt.Errorf("%s/%s: cannot decode the result as %T: %s: %w", o.Ref.Queue, o.Ref.ID, value, decodeReason(err), ErrInvalidPayload)
+	}
+	return value, nil
+}
+
+// A noResultError matches ErrNotFound without saying "no such message".
+type noResultError struct{ o Outcome }
+
+func (e *noResultError) Unwrap() error { return ErrNotFound }
+
+func (e *noResultError) Error() string {
+	if e.o.State == "" {
+		return "an empty outcome has no result"
+	}
+	text := fmt.Sprintf("%s/%s is %s and has no result", e.o.Ref.Queue, e.o.Ref.ID, e.o.State)
+	if e.o.Error != "" && e.o.Error != string(e.o.State) {
+		text += ": " + e.o.Error
+	}
+	return text
 }

@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +8,8 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"example.com/holdfast/internal/rules"
 )
 
 // A Queue is a handle for one queue whose payloads are values of type T. Create
@@ -77,7 +78,7 @@ func (q Queue[T]) SetPeriodic(ctx context.Context, value T, p Periodic) (next ti
 }
 
 // Change returns an enqueue of value that is committed together with something
-// else: an ack ([Delivery.OnAck]), other changes ([Store.Update]) or an
+// else: an ack (worker.Job.OnAck), other changes ([Store.Update]) or an
 // application's SQLite transaction (EnqueueTx). It writes nothing itself.
 func (q Queue[T]) Change(value T, o EnqueueOptions) EnqueueChange {
 	return EnqueueChange{Queue: q.name, Message: q.Message(value, o)}
@@ -85,7 +86,7 @@ func (q Queue[T]) Change(value T, o EnqueueOptions) EnqueueChange {
 
 // Flow returns a flow in which value runs after the children, which may belong
 // to queues of other types. It writes nothing itself: pass the root to
-// [Store.EnqueueFlow], [Store.Update] or [Delivery.OnAck].
+// [Store.EnqueueFlow], [Store.Update] or worker.Job.OnAck.
 func (q Queue[T]) Flow(value T, o EnqueueOptions, children ...Flow) Flow {
 	return Flow{Queue: q.name, Message: q.Message(value, o), Children: children}
 }
@@ -93,7 +94,7 @@ func (q Queue[T]) Flow(value T, o EnqueueOptions, children ...Flow) Flow {
 // Message encodes value. If that fails, Message.Err wraps ErrInvalidPayload and
 // the call that receives the message returns it.
 func (q Queue[T]) Message(value T, o EnqueueOptions) Message {
-	payload, err := encode(value)
+	payload, err := rules.EncodeValue(value)
 	if err != nil {
 		return Message{Err: fmt.Errorf("%w: %w", ErrInvalidPayload, err)}
 	}
@@ -102,34 +103,6 @@ func (q Queue[T]) Message(value T, o EnqueueOptions) Message {
 		NotAfter: o.NotAfter, TTL: o.TTL,
 		Unique: o.Unique, UniqueFor: o.UniqueFor, Priority: o.Priority, Retention: o.Retention, Kind: o.Kind, Headers: o.Headers,
 	}
-}
-
-func encode(value any) ([]byte, error) {
-	if raw, ok := value.(json.RawMessage); ok {
-		return raw, nil
-	}
-	// encoding/json ignores a MarshalJSON method with a pointer receiver unless
-	// the value is addressable. It would encode a big.Int field as {}.
-	if v := reflect.ValueOf(value); v.IsValid() {
-		addressable := reflect.New(v.Type())
-		addressable.Elem().Set(v)
-		value = addressable.Interface()
-	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(value); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
-}
-
-// A Received is a delivery with its payload decoded. A handler calls the methods
-// of [Delivery] on it, such as [Delivery.OnAck] and [Delivery.SetResult].
-type Received[T any] struct {
-	Delivery
-	ID    string // same as Receipt.ID
-	Value T
 }
 
 // Decode decodes the payload of a delivery from [Store.Claim]. If that is not a

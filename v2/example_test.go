@@ -47,8 +47,8 @@ func run(ctx context.Context, dir string, send func(context.Context, Mail) error
 	}
 	// An accepted mail survives SIGKILL and power loss.
 
-	return worker.Run(ctx, mail, func(ctx context.Context, m *queue.Received[Mail]) error {
-		return send(ctx, m.Value) // nil acks the message; an error retries it after a back-off
+	return worker.Run(ctx, mail, func(ctx context.Context, job *worker.Job[Mail]) error {
+		return send(ctx, job.Value) // nil acks the message; an error retries it after a back-off
 	}, worker.Options{
 		Concurrency:  4,
 		CollectEvery: 10 * time.Minute, // free the disk space of finished messages

@@ -70,7 +70,7 @@ func TestMetricsOfAWorker(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		attempts := 0
-		handle := func(context.Context, *queue.Received[int]) error {
+		handle := func(context.Context, *worker.Job[int]) error {
 			time.Sleep(3 * time.Second)
 			attempts++
 			if attempts == 1 {

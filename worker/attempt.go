@@ -2,23 +2,32 @@ package worker
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"path"
 	"runtime"
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/queue"
 )
 
-// attempt runs a handler in a new goroutine and calls done exactly once, even
-// if the handler or a method of its error panics or calls runtime.Goexit. The
-// caller has bound d. save makes a checkpoint durable.
-func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolicy, save func([]byte) error, done func(verdict)) {
+// An attempt is the state of one run of a handler, which all copies of its Job
+// share.
+type attempt struct {
+	host     Host
+	attached attachments
+	steps    journal
+}
+
+// startAttempt runs a handler in a new goroutine and calls done exactly once,
+// even if the handler or a method of its error panics or calls runtime.Goexit.
+func startAttempt(ctx context.Context, host Host, d queue.Delivery, run rawHandler, p RetryPolicy, done func(verdict)) {
 	failures := d.Failures
-	steps := &journal{receipt: d.Receipt, checkpoint: d.Checkpoint, save: save, attached: attach.Of(&d)}
-	ctx = context.WithValue(ctx, journalKey{}, steps)
+	a := &attempt{host: host}
+	save := func(checkpoint []byte) error { return host.SaveCheckpoint(ctx, checkpoint) }
+	a.steps = journal{receipt: d.Receipt, checkpoint: d.Checkpoint, save: save, attached: &a.attached}
+	job := &Job[json.RawMessage]{Delivery: d, ID: d.Receipt.ID, Value: d.Payload, attempt: a}
 	go func() {
 		var v verdict
 		decided := false
@@ -36,8 +45,8 @@ func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolic
 				v = verdictForPanic(&PanicError{Value: value, Goexit: value == nil, Stack: callStack()}, p, failures)
 			}
 		}()
-		checkpoint, err := steps.end(run(ctx, d))
-		v = verdictFor(ctx, err, &d, p)
+		checkpoint, err := a.steps.end(run(context.WithValue(ctx, journalKey{}, &a.steps), job))
+		v = verdictFor(ctx, err, &d, &a.attached, p)
 		if v.sleeps {
 			v.checkpoint = checkpoint
 		}

@@ -31,7 +31,7 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.enqueue("bad", "good")
 				calls := 0
-				w := s.start(Options{Retry: RetryPolicy{MaxFailures: 3}}, func(_ context.Context, m *queue.Received[string]) error {
+				w := s.start(Options{Retry: RetryPolicy{MaxFailures: 3}}, func(_ context.Context, m *Job[string]) error {
 					if m.Value == "bad" {
 						calls++
 						c.h()
@@ -57,7 +57,7 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 func TestPanicWithValueThatCannotBeRead(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("bad", "good")
-		w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{}, func(_ context.Context, m *Job[string]) error {
 			if m.Value == "bad" {
 				panic(goexitError{})
 			}
@@ -86,7 +86,7 @@ func TestPanicDuringRenewal(t *testing.T) {
 			return nil
 		}
 		calls := 0
-		w := s.start(Options{Retry: RetryPolicy{Base: time.Hour}}, func(context.Context, *queue.Received[string]) error {
+		w := s.start(Options{Retry: RetryPolicy{Base: time.Hour}}, func(context.Context, *Job[string]) error {
 			if calls++; calls == 1 {
 				<-boom
 				panic("boom")
@@ -113,7 +113,7 @@ func TestPayloadThatDoesNotDecode(t *testing.T) {
 		must(s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "odd", Payload: []byte(odd)}))
 		s.enqueue("good-2")
 		called := 0
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { called++; return nil })
+		w := s.start(Options{}, func(context.Context, *Job[string]) error { called++; return nil })
 		synctest.Wait()
 		w.wantStop()
 		want(t, "handler calls", called, 2)
@@ -136,7 +136,7 @@ func TestDecoderThatPanics(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[panickingValue](s.tap, "mail"), func(context.Context, *queue.Received[panickingValue]) error { return nil }, s.options(Options{}))
+			return Run(ctx, queue.New[panickingValue](s.tap, "mail"), func(context.Context, *Job[panickingValue]) error { return nil }, s.options(Options{}))
 		})
 		synctest.Wait()
 		w.wantStop()
@@ -150,7 +150,7 @@ func TestRawPayloadIsUnchanged(t *testing.T) {
 		must(s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(raw)}))
 		var got string
 		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[json.RawMessage](s.tap, "mail"), func(_ context.Context, m *queue.Received[json.RawMessage]) error {
+			return Run(ctx, queue.New[json.RawMessage](s.tap, "mail"), func(_ context.Context, m *Job[json.RawMessage]) error {
 				got = string(m.Value)
 				return Fail(errFlaky)
 			}, s.options(Options{}))

@@ -9,7 +9,7 @@ import (
 
 // A batch is one Update: settlements, each with its follow-ups, then claims.
 type batch struct {
-	ready      []*job
+	ready      []*claim
 	first      []int // index in changes of each ready message's first change
 	settlement []int // and of its settlement
 	shares     []share
@@ -17,7 +17,7 @@ type batch struct {
 	changes    []queue.Change
 }
 
-func (w *worker) batch(ready []*job, shares []share) *batch {
+func (w *worker) batch(ready []*claim, shares []share) *batch {
 	b := &batch{ready: ready, shares: shares}
 	for _, m := range ready {
 		b.first = append(b.first, len(b.changes))

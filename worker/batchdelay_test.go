@@ -87,7 +87,7 @@ func TestBatchingDelayIsLimited(t *testing.T) {
 				s.batch(len(c.takes))
 				commits := s.slowed(c.commit)
 				n := 0
-				w := s.start(Options{Concurrency: 2, Lease: 10 * hour}, func(ctx context.Context, _ *queue.Received[string]) error {
+				w := s.start(Options{Concurrency: 2, Lease: 10 * hour}, func(ctx context.Context, _ *Job[string]) error {
 					var takes time.Duration
 					s.locked(func() { takes = c.takes[n]; n++ })
 					return sleep(ctx, takes)
@@ -107,7 +107,7 @@ func TestDrainSkipsBatchingDelay(t *testing.T) {
 		s.batch(2)
 		commits := s.slowed(4 * time.Millisecond)
 		n := 0
-		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, _ *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, _ *Job[string]) error {
 			var takes time.Duration
 			s.locked(func() { takes = time.Duration(n) * time.Second; n++ })
 			return sleep(ctx, takes)

@@ -19,7 +19,7 @@ type cancelWatch struct {
 	backoff callBackoff
 }
 
-func (w *worker) needsWatch(m *job) bool {
+func (w *worker) needsWatch(m *claim) bool {
 	if !m.running && !m.held {
 		return false
 	}

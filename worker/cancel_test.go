@@ -23,7 +23,7 @@ func TestCancel(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.configure("mail", queue.Settings{Retention: time.Hour})
 				s.enqueue("other")
-				w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *queue.Received[string]) error {
+				w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *Job[string]) error {
 					if <-ctx.Done(); m.ID == "other" {
 						return ctx.Err()
 					}
@@ -51,7 +51,7 @@ func TestCancelOfShortHandler(t *testing.T) {
 	for _, result := range []error{errFlaky, Snooze(time.Hour)} {
 		withFixture(t, func(s *fixture) {
 			s.enqueue("a")
-			w := s.start(Options{}, func(context.Context, *queue.Received[string]) error {
+			w := s.start(Options{}, func(context.Context, *Job[string]) error {
 				s.cancel("a")
 				time.Sleep(watchAfter / 2)
 				return result
@@ -68,7 +68,7 @@ func TestRenewalCancelsIfTheWatchFails(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		s.tap.watchErr = errDisk
-		w := s.start(Options{StoreFailures: 2}, func(ctx context.Context, _ *queue.Received[string]) error {
+		w := s.start(Options{StoreFailures: 2}, func(ctx context.Context, _ *Job[string]) error {
 			s.cancel("a")
 			return sleep(ctx, time.Hour)
 		})

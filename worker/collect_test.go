@@ -25,7 +25,7 @@ func TestCollects(t *testing.T) {
 				return ctx.Err()
 			}
 		}}
-		h := func(ctx context.Context, _ *queue.Received[string]) error {
+		h := func(ctx context.Context, _ *Job[string]) error {
 			select {
 			case <-handled:
 				return nil

@@ -111,7 +111,7 @@ func TestUncertainSettlements(t *testing.T) {
 					once = true
 					return nil, &queue.UncertainError{Applied: outs, Err: errDisk}
 				}
-				w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return c.directive })
+				w := s.start(Options{}, func(context.Context, *Job[string]) error { return c.directive })
 				s.pass(time.Second)
 				w.wantStop()
 				want(t, "events", s.seen(c.event, EventLost, EventUnsettled), []string{string(c.event) + " a"})

@@ -52,7 +52,7 @@ func TestAllocationsForEachMessage(t *testing.T) {
 		acked := 0
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		err := Run(ctx, queue.New[int](&stubStore{left: messages}, "mail"), func(context.Context, *queue.Received[int]) error { return nil }, Options{
+		err := Run(ctx, queue.New[int](&stubStore{left: messages}, "mail"), func(context.Context, *Job[int]) error { return nil }, Options{
 			Concurrency: c.slots,
 			Logger:      slog.New(slog.DiscardHandler),
 			Observe: func(e Event) {

@@ -3,8 +3,9 @@
 //
 //	err := worker.Run(ctx, queue.New[Mail](store, "mail"), send, worker.Options{})
 //
-// [Run] blocks until ctx is cancelled. Use a [Pool] for several queues, a
-// [Router] for several kinds of message, and [Try] to test a [Handler].
+// [Run] calls a [Handler] with a [Job] for each message, until ctx is cancelled.
+// Use a [Pool] for several queues, a [Router] for several kinds of message, and
+// package workertest to test a handler.
 //
 // # Guarantees
 //
@@ -22,8 +23,8 @@
 // large is split before any message in it counts a failure.
 //
 // A handler that calls Enqueue may enqueue twice. Follow-ups attached with
-// m.OnAck are committed atomically with the ack, so they are enqueued exactly
-// once.
+// [Job.OnAck] are committed atomically with the ack, so they are enqueued
+// exactly once.
 //
 // # The life of a message in the worker
 //

@@ -76,7 +76,7 @@ func (w *worker) advance() {
 	}
 	if w.phase == cancelling && (w.working() == 0 || w.due(w.until)) {
 		w.phase, w.until = releasing, w.now.Add(settleTimeout)
-		for _, m := range append([]*job(nil), w.jobs...) {
+		for _, m := range append([]*claim(nil), w.jobs...) {
 			m.after = time.Time{} // last chance for a settlement in backoff
 			if m.running {
 				w.abandon(m)
@@ -101,7 +101,7 @@ func (w *worker) working() int {
 }
 
 // abandon releases a message whose handler did not return in time.
-func (w *worker) abandon(m *job) {
+func (w *worker) abandon(m *claim) {
 	m.abandoned = true
 	if m.lost != nil {
 		w.forget(m)
@@ -113,7 +113,7 @@ func (w *worker) abandon(m *job) {
 }
 
 // release queues an immediate release, which does not count as a failure.
-func (w *worker) release(m *job, why error) {
+func (w *worker) release(m *claim, why error) {
 	m.settleAs(verdict{action: ActionRelease, err: why, cause: why.Error()}, w.o.hooks)
 }
 

@@ -40,22 +40,22 @@ func TestDrainEnds(t *testing.T) {
 		took   time.Duration
 		events []string
 	}{
-		{"a handler that honours cancellation", func(ctx context.Context, _ *queue.Received[string]) error {
+		{"a handler that honours cancellation", func(ctx context.Context, _ *Job[string]) error {
 			<-ctx.Done()
 			if context.Cause(ctx) != ErrDraining {
 				t.Errorf("cause %v, want ErrDraining", context.Cause(ctx))
 			}
 			return ctx.Err()
 		}, 20 * time.Second, []string{"draining", "released a"}},
-		{"a handler that fails on cancellation", func(ctx context.Context, _ *queue.Received[string]) error {
+		{"a handler that fails on cancellation", func(ctx context.Context, _ *Job[string]) error {
 			return Fail(sleep(ctx, time.Hour))
 		}, 20 * time.Second, []string{"draining", "released a"}},
-		{"a handler that finishes its work", func(ctx context.Context, _ *queue.Received[string]) error {
+		{"a handler that finishes its work", func(ctx context.Context, _ *Job[string]) error {
 			<-ctx.Done()
 			time.Sleep(900 * time.Millisecond)
 			return nil
 		}, 20900 * time.Millisecond, []string{"draining", "acked a"}},
-		{"a handler that ignores cancellation", func(ctx context.Context, _ *queue.Received[string]) error {
+		{"a handler that ignores cancellation", func(ctx context.Context, _ *Job[string]) error {
 			<-unblock
 			return nil
 		}, 21 * time.Second, []string{"draining", "released a"}},
@@ -117,7 +117,7 @@ func TestDrainWithStuckHandler(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		free := make(chan struct{})
-		w := s.start(Options{Timeout: time.Second}, func(context.Context, *queue.Received[string]) error { <-free; return nil })
+		w := s.start(Options{Timeout: time.Second}, func(context.Context, *Job[string]) error { <-free; return nil })
 		s.pass(12 * time.Second)
 		w.wantStop()
 		want(t, "took", s.at(), 12*time.Second)

@@ -87,7 +87,7 @@ type Event struct {
 }
 
 // eventFor returns an event that identifies m.
-func eventFor(kind EventKind, m *job) Event {
+func eventFor(kind EventKind, m *claim) Event {
 	r := m.d.Receipt
 	return Event{Kind: kind, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Fence: m.d.Fence, MessageKind: m.d.Kind, Group: m.d.Group, Failures: m.d.Failures}
 }

@@ -61,7 +61,7 @@ func TestLog(t *testing.T) {
 			}
 			return a
 		}}))
-		w := s.startOn(s.tap, o, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.startOn(s.tap, o, func(_ context.Context, m *Job[string]) error {
 			switch m.Receipt.ID {
 			case "b":
 				return errFlaky
@@ -109,7 +109,7 @@ func TestEachClaimHasOneFinalEvent(t *testing.T) {
 			s.enqueue(fmt.Sprint(i))
 		}
 		n := 0
-		w := s.start(Options{Concurrency: 5, Timeout: 40 * time.Second, Retry: RetryPolicy{MaxFailures: 3}}, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 5, Timeout: 40 * time.Second, Retry: RetryPolicy{MaxFailures: 3}}, func(ctx context.Context, m *Job[string]) error {
 			var turn int
 			s.locked(func() { n++; turn = n % 7 })
 			switch turn {
@@ -158,7 +158,7 @@ func TestLogOfAPanicAndADrain(t *testing.T) {
 		var log bytes.Buffer
 		o := s.options(Options{Concurrency: 2, Drain: 30 * time.Second})
 		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		w := s.startOn(s.tap, o, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.startOn(s.tap, o, func(ctx context.Context, m *Job[string]) error {
 			if m.Value == "a" {
 				panic("injected panic")
 			}

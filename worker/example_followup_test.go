@@ -27,13 +27,13 @@ func Example_followUp() {
 	go stopWhenComplete(ctx, store, stop)
 
 	pool := worker.NewPool(store, worker.Options{Logger: quick.Logger})
-	worker.Add(pool, orders, func(_ context.Context, m *queue.Received[string]) error {
-		fmt.Println("packing", m.Value)
-		m.OnAck(mails.Change(m.Value+" are on their way", queue.EnqueueOptions{ID: m.Receipt.ID}))
+	worker.Add(pool, orders, func(_ context.Context, job *worker.Job[string]) error {
+		fmt.Println("packing", job.Value)
+		job.OnAck(mails.Change(job.Value+" are on their way", queue.EnqueueOptions{ID: job.ID}))
 		return nil
 	}, worker.Options{Retry: quick.Retry})
-	worker.Add(pool, mails, func(_ context.Context, m *queue.Received[string]) error {
-		fmt.Println("mail of", m.Receipt.ID+":", m.Value)
+	worker.Add(pool, mails, func(_ context.Context, job *worker.Job[string]) error {
+		fmt.Println("mail of", job.ID+":", job.Value)
 		return nil
 	}, worker.Options{Retry: quick.Retry})
 	fmt.Println("ended:", pool.Run(ctx))

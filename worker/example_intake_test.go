@@ -68,9 +68,9 @@ func Example_chatBotIntake() {
 	replies := make(chan string, 3)
 	o := quick
 	o.Concurrency = 4
-	err = worker.Run(ctx, inbox, func(_ context.Context, m *queue.Received[update]) error {
-		if m.Value.Chat == 42 {
-			replies <- m.Value.Text
+	err = worker.Run(ctx, inbox, func(_ context.Context, job *worker.Job[update]) error {
+		if job.Value.Chat == 42 {
+			replies <- job.Value.Text
 		}
 		return nil
 	}, o)

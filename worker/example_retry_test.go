@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
+	"example.com/holdfast/worker/workertest"
 )
 
 // A message is retried with backoff until it reaches MaxFailures. It is then
@@ -34,8 +35,8 @@ func Example_retryAndDeadLetters() {
 			fmt.Println(err)
 		}
 	}
-	workOff(func(_ context.Context, m *queue.Received[string]) error {
-		fmt.Println("attempt", m.Attempt())
+	workOff(func(_ context.Context, job *worker.Job[string]) error {
+		fmt.Println("attempt", job.Attempt())
 		return errors.New("the server does not answer")
 	})
 
@@ -50,8 +51,8 @@ func Example_retryAndDeadLetters() {
 			fmt.Println(err)
 		}
 	}
-	workOff(func(_ context.Context, m *queue.Received[string]) error {
-		fmt.Printf("attempt %d, %d failures that count\n", m.Attempt(), m.Failures)
+	workOff(func(_ context.Context, job *worker.Job[string]) error {
+		fmt.Printf("attempt %d, %d failures that count\n", job.Attempt(), job.Failures)
 		return nil
 	})
 	// Output:
@@ -64,8 +65,8 @@ func Example_retryAndDeadLetters() {
 
 // A handler can choose its retry delay, or wait without counting a failure.
 func Example_retryAfterAndSnooze() {
-	handler := func(_ context.Context, m *queue.Received[string]) error {
-		switch m.Value {
+	handler := func(_ context.Context, job *worker.Job[string]) error {
+		switch job.Value {
 		case "rate limited":
 			return worker.RetryAfter(30*time.Second, errors.New("429 Too Many Requests"))
 		case "shop closed":
@@ -78,7 +79,7 @@ func Example_retryAfterAndSnooze() {
 		return nil
 	}
 	for _, value := range []string{"fine", "rate limited", "shop closed", "address unknown", "too old"} {
-		r := worker.Try(context.Background(), handler, value, worker.TryOptions{})
+		r := workertest.Try(context.Background(), handler, value, workertest.TryOptions{})
 		fmt.Printf("%s: %s\n", value, r.Action)
 	}
 	// Output:

@@ -21,20 +21,20 @@ func ExampleRouter() {
 	jobs := queue.New[json.RawMessage](store, "jobs")
 	sums, squares := queue.New[struct{}](store, "jobs"), queue.New[int](store, "jobs")
 
-	split := func(_ context.Context, m *queue.Received[[]int]) error {
+	split := func(_ context.Context, job *worker.Job[[]int]) error {
 		flow := sums.Flow(struct{}{}, queue.EnqueueOptions{Kind: "sum"})
-		for _, n := range m.Value {
+		for _, n := range job.Value {
 			flow.Children = append(flow.Children, squares.Flow(n, queue.EnqueueOptions{Kind: "square"}))
 		}
-		m.OnAck(flow)
+		job.OnAck(flow)
 		return nil
 	}
-	square := func(_ context.Context, m *queue.Received[int]) error {
-		return m.SetResult(m.Value * m.Value)
+	square := func(_ context.Context, job *worker.Job[int]) error {
+		return job.SetResult(job.Value * job.Value)
 	}
-	sum := func(ctx context.Context, m *queue.Received[struct{}]) error {
+	sum := func(ctx context.Context, job *worker.Job[struct{}]) error {
 		defer stop()
-		children, err := m.ChildOutcomes(ctx)
+		children, err := job.ChildOutcomes(ctx)
 		if err != nil {
 			return err
 		}
@@ -50,9 +50,9 @@ func ExampleRouter() {
 		return nil
 	}
 	logging := func(next worker.Handler[json.RawMessage]) worker.Handler[json.RawMessage] {
-		return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
-			err := next(ctx, m)
-			fmt.Println(m.Kind, worker.ActionFor(ctx, err))
+		return func(ctx context.Context, job *worker.Job[json.RawMessage]) error {
+			err := next(ctx, job)
+			fmt.Println(job.Kind, worker.ActionFor(ctx, err))
 			return err
 		}
 	}

@@ -23,8 +23,8 @@ func Example_delayedMessage() {
 		fmt.Println(err)
 		return
 	}
-	err := worker.Run(ctx, reminders, func(_ context.Context, m *queue.Received[string]) error {
-		fmt.Println(m.Value, "- too early:", time.Now().Before(due))
+	err := worker.Run(ctx, reminders, func(_ context.Context, job *worker.Job[string]) error {
+		fmt.Println(job.Value, "- too early:", time.Now().Before(due))
 		stop()
 		return nil
 	}, quick)
@@ -50,9 +50,9 @@ func Example_onceMoreAfterTheRunningOne() {
 	}
 	ask("r1")
 	go stopWhenComplete(ctx, store, stop)
-	err := worker.Run(ctx, builds, func(_ context.Context, m *queue.Received[string]) error {
-		fmt.Println("building", m.Value)
-		if m.Value == "r1" { // meanwhile
+	err := worker.Run(ctx, builds, func(_ context.Context, job *worker.Job[string]) error {
+		fmt.Println("building", job.Value)
+		if job.Value == "r1" { // meanwhile
 			ask("r2")
 			ask("r3")
 			ask("r4")

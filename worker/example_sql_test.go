@@ -53,10 +53,10 @@ func Example_yourOwnTransaction() {
 	go stopWhenComplete(ctx, store, stop)
 
 	db := &ledger{done: map[string]bool{}}
-	err := worker.Run(ctx, payments, func(_ context.Context, m *queue.Received[int]) error {
-		booked := db.book(m.Receipt.ID, m.Value)
-		fmt.Printf("attempt %d booked: %v\n", m.Attempt(), booked)
-		if m.Attempt() == 1 {
+	err := worker.Run(ctx, payments, func(_ context.Context, job *worker.Job[int]) error {
+		booked := db.book(job.ID, job.Value)
+		fmt.Printf("attempt %d booked: %v\n", job.Attempt(), booked)
+		if job.Attempt() == 1 {
 			return errors.New("the process dies here, before the ack") // simulates a crash
 		}
 		return nil

@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
+	"example.com/holdfast/worker/workertest"
 )
 
 // The second attempt skips the step and the sleep that the first has recorded.
 func ExampleStep() {
-	signUp := func(ctx context.Context, m *queue.Received[string]) error {
+	signUp := func(ctx context.Context, job *worker.Job[string]) error {
 		account, err := worker.Step(ctx, "create account", func(context.Context) (int, error) {
-			fmt.Println("creating an account for", m.Value)
+			fmt.Println("creating an account for", job.Value)
 			return 42, nil
 		})
 		if err != nil {
@@ -26,9 +26,9 @@ func ExampleStep() {
 		return nil
 	}
 
-	var o worker.TryOptions
+	var o workertest.TryOptions
 	for range 2 {
-		result := worker.Try(context.Background(), signUp, "ann", o)
+		result := workertest.Try(context.Background(), signUp, "ann", o)
 		fmt.Println(result.Action, result.DelayMax)
 		o.Delivery.Checkpoint = result.Checkpoint
 	}

@@ -22,16 +22,16 @@ type Mail struct {
 var errNoSuchUser = errors.New("no such user")
 
 // send is the handler of the examples.
-func send(_ context.Context, m *queue.Received[Mail]) error {
+func send(_ context.Context, job *worker.Job[Mail]) error {
 	switch {
-	case m.Value.To == "":
+	case job.Value.To == "":
 		return worker.Fail(errNoSuchUser) // retrying would not help
-	case !m.EnqueuedAt.IsZero() && time.Since(m.EnqueuedAt) > 24*time.Hour:
+	case !job.EnqueuedAt.IsZero() && time.Since(job.EnqueuedAt) > 24*time.Hour:
 		return worker.Discard("older than a day")
-	case m.Value.To == "busy":
+	case job.Value.To == "busy":
 		return worker.RetryAfter(5*time.Minute, errors.New("the server is busy"))
 	}
-	fmt.Printf("to %s: %s\n", m.Value.To, m.Value.Text)
+	fmt.Printf("to %s: %s\n", job.Value.To, job.Value.Text)
 	return nil
 }
 
@@ -72,19 +72,6 @@ func ExampleRun() {
 	// sent: 2 failed: 1
 }
 
-// A handler is tested without a store.
-func ExampleTry() {
-	for _, m := range []Mail{{"ann", "hello"}, {"busy", "hello"}, {"", "hello"}} {
-		r := worker.Try(context.Background(), send, m, worker.TryOptions{})
-		fmt.Println(r.Action, r.DelayMax, r.Err)
-	}
-	// Output:
-	// to ann: hello
-	// ack 0s <nil>
-	// retry 5m0s the server is busy
-	// fail 0s no such user
-}
-
 // Four handlers share the queues, and urgent messages have priority.
 func ExamplePool() {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -92,8 +79,8 @@ func ExamplePool() {
 	store := memory.New(nil)
 	pool := worker.NewPool(store, worker.Options{Concurrency: 4, Logger: slog.New(slog.DiscardHandler)})
 	worker.Add(pool, queue.New[Mail](store, "urgent"), send, worker.Options{})
-	worker.Add(pool, queue.New[string](store, "log"), func(_ context.Context, m *queue.Received[string]) error {
-		fmt.Println(m.Value)
+	worker.Add(pool, queue.New[string](store, "log"), func(_ context.Context, job *worker.Job[string]) error {
+		fmt.Println(job.Value)
 		cancel()
 		return nil
 	}, worker.Options{Lease: 10 * time.Minute})

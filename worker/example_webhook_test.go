@@ -45,12 +45,12 @@ func Example_webhookSpool() {
 	}
 	go stopWhenComplete(ctx, store, stop)
 
-	err := worker.Run(ctx, hooks, func(ctx context.Context, m *queue.Received[webhook]) error {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.Value.URL, strings.NewReader(m.Value.Body))
+	err := worker.Run(ctx, hooks, func(ctx context.Context, job *worker.Job[webhook]) error {
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, job.Value.URL, strings.NewReader(job.Value.Body))
 		if err != nil {
 			return worker.Fail(err) // retrying would not help
 		}
-		req.Header.Set("Idempotency-Key", m.Receipt.ID)
+		req.Header.Set("Idempotency-Key", job.ID)
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			return err

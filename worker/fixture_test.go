@@ -86,11 +86,11 @@ func (s *fixture) startOn(store queue.Store, o Options, h Handler[string]) *runn
 	return s.run(func(ctx context.Context) error { return Run(ctx, queue.New[string](store, "mail"), h, o) })
 }
 
-func succeed(context.Context, *queue.Received[string]) error { return nil }
+func succeed(context.Context, *Job[string]) error { return nil }
 
 // workFor returns a handler that succeeds after d unless it is cancelled.
 func workFor(d time.Duration) Handler[string] {
-	return func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, d) }
+	return func(ctx context.Context, _ *Job[string]) error { return sleep(ctx, d) }
 }
 
 func (s *fixture) run(f func(context.Context) error) *runningWorker {

@@ -43,7 +43,7 @@ func descendants(f queue.Flow) int {
 // full handles a settlement whose added data does not fit. Only this
 // message waits, because settling others may free space. The wait is limited,
 // because freeing space may also need its slot.
-func (w *worker) full(m *job, err error) {
+func (w *worker) full(m *claim, err error) {
 	tries := w.o.StoreFailures
 	if tries < 0 {
 		tries = rules.DefaultStoreFailures
@@ -62,7 +62,7 @@ func (w *worker) full(m *job, err error) {
 }
 
 // refuseFollowUp handles the refusal of m's follow-up at index.
-func (w *worker) refuseFollowUp(m *job, index int, err error) {
+func (w *worker) refuseFollowUp(m *claim, index int, err error) {
 	switch {
 	case errors.Is(err, queue.ErrClosed) || needsOperator(err):
 		m.err = err
@@ -75,7 +75,7 @@ func (w *worker) refuseFollowUp(m *job, index int, err error) {
 }
 
 // failAttempt replaces a settlement that the store has refused with a failure.
-func (w *worker) failAttempt(m *job, err error) {
+func (w *worker) failAttempt(m *claim, err error) {
 	m.uncertain = false // an earlier try would have been refused too
 	v := failed(err, err.Error(), m.source.o.Retry, m.d.Failures)
 	if a := directiveIn(err); a != nil {

@@ -17,14 +17,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-func onAck(m *queue.Received[string], changes ...queue.Change) error {
+func onAck(m *Job[string], changes ...queue.Change) error {
 	m.OnAck(changes...)
 	return nil
 }
 
 func TestFollowUpsOfAFailedCallAreDropped(t *testing.T) {
 	again := func(next Handler[json.RawMessage]) Handler[json.RawMessage] {
-		return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+		return func(ctx context.Context, m *Job[json.RawMessage]) error {
 			m.OnAck(followUp("a"))
 			if err := next(ctx, m); err == nil {
 				t.Error("the first call succeeded")
@@ -33,13 +33,13 @@ func TestFollowUpsOfAFailedCallAreDropped(t *testing.T) {
 		}
 	}
 	results := []error{errDisk, nil}
-	got := Try(t.Context(), func(_ context.Context, m *queue.Received[string]) error {
-		retyped := queue.Received[int]{Delivery: m.Delivery}
+	got := try(t.Context(), func(_ context.Context, m *Job[string]) error {
+		retyped := WithValue(m, 7)
 		retyped.OnAck(new(followUp("b").(queue.EnqueueChange)))
 		result := results[0]
 		results = results[1:]
 		return result
-	}, "", TryOptions{Options: Options{Middleware: []Middleware{again}}})
+	}, "", queue.Delivery{}, Options{Middleware: []Middleware{again}})
 	want(t, "follow-ups", got.Changes, []queue.Change{followUp("a"), followUp("b")})
 }
 
@@ -49,7 +49,7 @@ func TestOnAckInvalid(t *testing.T) {
 		"nil":        {nil},
 		"too many":   slices.Repeat([]queue.Change{followUp("b")}, rules.MaxFollowUps+1),
 	} {
-		got := Try(t.Context(), func(_ context.Context, m *queue.Received[string]) error { return onAck(m, changes...) }, "", TryOptions{})
+		got := try(t.Context(), func(_ context.Context, m *Job[string]) error { return onAck(m, changes...) }, "", queue.Delivery{}, Options{})
 		if got.Action != ActionRetry || !errors.Is(got.Err, queue.ErrInvalid) {
 			t.Errorf("%s: got %s, %v; want a retry with ErrInvalid", name, got.Action, got.Err)
 		}
@@ -80,7 +80,7 @@ func (s *fixture) pendingFollowUps() (ids []string) {
 func TestOnAckIsOneCommit(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
-		w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{}, func(_ context.Context, m *Job[string]) error {
 			return onAck(m, followUp(m.Value+"1"), followUp(m.Value+"2"), queue.CursorChange{Queue: "mail", Cursor: m.Value})
 		})
 		synctest.Wait()
@@ -100,7 +100,7 @@ func TestOnAckIsOneCommit(t *testing.T) {
 
 // ackTogether runs a handler on each message and holds the acks until commit is
 // called, so that they share one batch in the given order.
-func ackTogether(s *fixture, o Options, ids []string, followUps func(*queue.Received[string]) error) (w *runningWorker, commit func()) {
+func ackTogether(s *fixture, o Options, ids []string, followUps func(*Job[string]) error) (w *runningWorker, commit func()) {
 	open := make(chan struct{})
 	s.tap.before = func(call string) error {
 		if strings.HasPrefix(call, "ack first") {
@@ -114,7 +114,7 @@ func ackTogether(s *fixture, o Options, ids []string, followUps func(*queue.Rece
 	}
 	s.enqueue(append([]string{"first"}, ids...)...)
 	o.Concurrency = len(ids) + 1
-	w = s.start(o, func(_ context.Context, m *queue.Received[string]) error {
+	w = s.start(o, func(_ context.Context, m *Job[string]) error {
 		if m.Value == "first" {
 			return nil
 		}
@@ -148,7 +148,7 @@ func TestOnAckRefused(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.put("next", "taken", "")
-				w, commit := ackTogether(s, Options{Retry: RetryPolicy{Base: time.Hour}}, []string{"a", "b", "c"}, func(m *queue.Received[string]) error {
+				w, commit := ackTogether(s, Options{Retry: RetryPolicy{Base: time.Hour}}, []string{"a", "b", "c"}, func(m *Job[string]) error {
 					id := m.Value
 					if id == "b" {
 						return onAck(m, followUp("b1"), c.extra)
@@ -182,7 +182,7 @@ func TestOnAckRefusedAtMaxFailures(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.put("next", "taken", "")
 		s.enqueue("a")
-		w := s.start(Options{Retry: RetryPolicy{MaxFailures: 1}}, func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("taken")) })
+		w := s.start(Options{Retry: RetryPolicy{MaxFailures: 1}}, func(_ context.Context, m *Job[string]) error { return onAck(m, followUp("taken")) })
 		synctest.Wait()
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"failed a", "draining"})
@@ -196,7 +196,7 @@ func TestOnAckRefusedAtMaxFailures(t *testing.T) {
 func TestOnAckOfALostClaim(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		taken := false
-		w, commit := ackTogether(s, Options{}, []string{"a", "b", "c"}, func(m *queue.Received[string]) error {
+		w, commit := ackTogether(s, Options{}, []string{"a", "b", "c"}, func(m *Job[string]) error {
 			id := m.Value
 			if id == "b" && !taken {
 				taken = true
@@ -221,7 +221,7 @@ func TestOnAckFull(t *testing.T) {
 	}{{"refused", 2}, {"the disk", -1}} {
 		t.Run(c.name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
-				w, commit := ackTogether(s, Options{}, []string{"b", "a"}, func(m *queue.Received[string]) error {
+				w, commit := ackTogether(s, Options{}, []string{"b", "a"}, func(m *Job[string]) error {
 					id := m.Value
 					if id == "a" {
 						return onAck(m, followUp("a1"), followUp("a2"))
@@ -260,7 +260,7 @@ func (s *fixture) refuseFollowUpsAsFull(index int) {
 
 // The wait for space is limited and does not delay shutdown.
 func TestOnAckWhileTheStoreStaysFull(t *testing.T) {
-	follow := func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("a1")) }
+	follow := func(_ context.Context, m *Job[string]) error { return onAck(m, followUp("a1")) }
 	t.Run("released after repeated failures", func(t *testing.T) {
 		withFixture(t, func(s *fixture) {
 			s.enqueue("a")
@@ -316,7 +316,7 @@ func TestOnAckUncertain(t *testing.T) {
 				} else {
 					s.tap.before = func(call string) error { return uncertain(call, nil) }
 				}
-				w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("a1")) })
+				w := s.start(Options{}, func(_ context.Context, m *Job[string]) error { return onAck(m, followUp("a1")) })
 				s.pass(time.Second)
 				w.wantStop()
 				want(t, "events", s.seen(EventAcked, EventRetried, EventLost), []string{"acked a"})
@@ -334,7 +334,7 @@ func TestOnAckExceedsOneCommit(t *testing.T) {
 		for i := range most {
 			most[i] = queue.CursorChange{Queue: "mail", Cursor: fmt.Sprint(i)}
 		}
-		w, commit := ackTogether(s, Options{}, []string{"a", "b"}, func(m *queue.Received[string]) error { return onAck(m, most...) })
+		w, commit := ackTogether(s, Options{}, []string{"a", "b"}, func(m *Job[string]) error { return onAck(m, most...) })
 		commit()
 		s.pass(time.Millisecond)
 		w.wantStop()
@@ -350,7 +350,7 @@ func TestSettledByTheHandler(t *testing.T) {
 		var log bytes.Buffer
 		o := s.options(Options{})
 		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		w := s.startOn(s.tap, o, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.startOn(s.tap, o, func(ctx context.Context, m *Job[string]) error {
 			if err := s.store.Ack(ctx, m.Receipt); err != nil {
 				t.Error(err)
 			}

@@ -19,7 +19,7 @@ func TestSmallGroupWaitsForOneJob(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.putInGroup("large", 1000)
 		var smallBegan, lastEnded time.Duration
-		w := s.start(Options{Concurrency: 20}, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 20}, func(ctx context.Context, m *Job[string]) error {
 			if m.Group == "small" {
 				s.locked(func() { smallBegan = s.at() })
 			}
@@ -43,7 +43,7 @@ func TestHeldGroupsAreNotPolled(t *testing.T) {
 		must(0, s.store.Pause(t.Context(), "mail", queue.PauseOptions{Group: "paused", For: 2 * time.Hour}))
 		s.putInGroup("paused", 1)
 		s.putInGroup("limited", 2)
-		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *Job[string]) error {
 			s.note(fmt.Sprint(m.Group, " ", s.at().Round(time.Second)))
 			return nil
 		})

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -32,23 +33,28 @@ import (
 //
 // The handler should return when its context is cancelled. context.Cause is
 // then queue.ErrLost, [ErrCancelled], [ErrTimeout] or [ErrDraining]. The handler
-// may keep m after it returns, but must leave settling to the worker.
+// may keep the job after it returns, but must leave settling to the worker.
 //
+// The methods of [Job] attach follow-ups and a result, and report progress.
 // A long handler can resume where it was interrupted; see [Step] and [Sleep].
-//
-// # Follow-ups
-//
-// With m.OnAck, a handler may attach up to 8,999 changes: the results of a typed
-// queue's Change and Flow methods, and queue.CursorChange values. Each message of
-// a flow counts as one. They are committed only if the handler returns nil. The
-// ack is applied first, so a follow-up may reuse the message's ID.
-//
-// If a change is invalid or the store refuses it, nothing is committed and the
-// attempt is a failure. The exception is queue.ErrFull: the worker keeps the
-// lease and repeats the commit, and releases the message after
-// Options.StoreFailures tries (20 if that is negative) or when it stops. Size
-// limits apply to each message's follow-ups, whatever other handlers attach.
-type Handler[T any] func(ctx context.Context, m *queue.Received[T]) error
+type Handler[T any] func(ctx context.Context, job *Job[T]) error
+
+// A rawHandler is a Handler that gets the payload as it was enqueued.
+type rawHandler = Handler[json.RawMessage]
+
+// decoding adapts h to a rawHandler. Decoding runs in the handler's goroutine,
+// because it can call user code.
+func decoding[T any](h Handler[T]) rawHandler {
+	return func(ctx context.Context, raw *Job[json.RawMessage]) error {
+		d := raw.Delivery
+		d.Payload = raw.Value // middleware may have replaced it
+		value, err := queue.Queue[T]{}.Decode(d)
+		if err != nil {
+			return Fail(err) // retrying would not help
+		}
+		return h(ctx, &Job[T]{Delivery: d, ID: d.Receipt.ID, Value: value, attempt: raw.attempt})
+	}
+}
 
 // A directive is an error that selects the outcome for a message.
 type directive interface {

@@ -120,7 +120,7 @@ func (w *worker) checkedIdle(ready bool, err error) {
 }
 
 // noteSnooze records a handler's verdict for snoozeAgain.
-func (w *worker) noteSnooze(m *job, v verdict) {
+func (w *worker) noteSnooze(m *claim, v verdict) {
 	// A sleep does not repeat.
 	if w.untilIdle != nil && !v.sleeps && (v.action == ActionSnooze || v.action == ActionPause) {
 		w.untilIdle.snoozed[m.d.Receipt.Ref()] = true
@@ -131,7 +131,7 @@ func (w *worker) noteSnooze(m *job, v verdict) {
 // has snoozed during this RunUntilIdle. Otherwise the first messages of a long
 // backlog would be due again before the last had their turn. The delay grows
 // with the run, so that it soon outlasts a pass over the queue.
-func (w *worker) snoozeAgain(m *job) bool {
+func (w *worker) snoozeAgain(m *claim) bool {
 	if w.untilIdle == nil || !w.untilIdle.snoozed[m.d.Receipt.Ref()] {
 		return false
 	}

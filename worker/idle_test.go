@@ -125,7 +125,7 @@ func TestRunUntilIdleWithinABudget(t *testing.T) {
 func TestRunUntilIdleEndsWhenAllMessagesSnooze(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c", "d")
-		s.untilIdle(s.t.Context(), Options{}, func(_ context.Context, m *queue.Received[string]) error {
+		s.untilIdle(s.t.Context(), Options{}, func(_ context.Context, m *Job[string]) error {
 			s.note(m.ID)
 			time.Sleep(30 * time.Second)
 			return Snooze(time.Second)

@@ -1,181 +1,131 @@
 package worker
 
 import (
+	"bytes"
 	"context"
-	"sync/atomic"
-	"time"
+	"fmt"
 
-	"example.com/holdfast/internal/attach"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
-// A job is a claimed message that is not settled yet. It occupies one of the
-// Concurrency slots.
-type job struct {
-	source *source
-	d      queue.Delivery
+// A Job is one attempt at a message, as a [Handler] receives it. It has the
+// decoded payload and the fields of the delivery, such as Headers and Failures.
+//
+// Its methods may be called from several goroutines until the handler returns.
+// Copies of a Job share their follow-ups, result and progress.
+//
+// Only a worker creates a complete Job. On one that is written as a literal,
+// OnAck panics and the methods with an error return queue.ErrInvalid, because
+// nothing would commit their effect. Use [WithValue] to pass a job on with
+// another type, and package workertest to test a handler.
+type Job[T any] struct {
+	queue.Delivery
+	ID    string // of the message
+	Value T      // the decoded payload
 
-	running   bool // its handler has not returned
-	lost      error
-	stuck     bool // still running Grace after its cancellation
-	abandoned bool // shutdown has stopped waiting for the handler
-
-	suspect bool // it has been reaped repeatedly
-	held    bool // it is a suspect whose handler waits for the other jobs
-	alone   bool // its handler was started as a suspect
-
-	advanced atomic.Bool // a step of this attempt has been saved
-
-	cancelling bool // the store has reported that the message is cancelled
-	watched    bool // it has been passed to WaitCancelled
-
-	progress atomic.Pointer[[]byte] // set by the handler; nil once it is written
-
-	started   time.Time // of the handler, or of the wait while it is held
-	cancel    context.CancelCauseFunc
-	cancelled time.Time // time of cancellation, or of the coming timeout; zero: none
-	cause     error     // of the cancellation
-
-	claimed mark      // start of the claim call
-	leased  time.Time // start of the last claim or renewal call; zero: renew now
-
-	// Set when the handler has returned.
-	verdict   verdict
-	elapsed   time.Duration
-	delay     time.Duration // chosen once, so that every try uses the same
-	tries     int           // settlements that failed
-	after     time.Time     // earliest time of the next try
-	uncertain bool          // a settlement may have been committed
-	err       error         // from the last try
-	deferred  bool          // a batch had no space for it
-	separate  bool          // it needs a commit to itself
+	attempt *attempt // nil in a literal
 }
 
-// start runs the handler of a message that was just claimed.
-func (w *worker) start(m *job) {
-	ctx, cancel := attemptContext(w.base, m.source.o.Timeout)
-	m.running = true
-	m.started = w.now
-	m.cancel = cancel
-	if m.source.o.Timeout > 0 {
-		m.cancelled = m.started.Add(m.source.o.Timeout)
-		m.cause = ErrTimeout
-	}
-	run := m.source.run
-	d := m.d
-	m.d.Payload = nil // the handler owns it now
-	m.d.Checkpoint = nil
-	save := func(checkpoint []byte) error { return w.saveCheckpoint(ctx, m, d.Receipt, checkpoint) }
-	children := func(ctx context.Context) ([]queue.Outcome, error) { return w.store.Children(ctx, d.Receipt.Ref()) }
-	attach.Bind(&d, children, func(p []byte) { w.setProgress(m, p) })
-	attempt(ctx, run, d, m.source.o.Retry, save, func(v verdict) {
-		cancel(nil)
-		w.results <- result{m, v} // never blocks: the buffer has one entry per slot
-	})
+// WithValue returns a copy of job with a value of another type, for a handler
+// that calls another handler.
+func WithValue[T, U any](job *Job[T], value U) *Job[U] {
+	return &Job[U]{Delivery: job.Delivery, ID: job.ID, Value: value, attempt: job.attempt}
 }
 
-// A result carries a handler's verdict to the loop.
-type result struct {
-	m *job
-	v verdict
+var errLiteralJob = fmt.Errorf("the job is not from a worker; "+
+	"use worker.WithValue to pass a job on, or workertest.Try in a test: %w", queue.ErrInvalid)
+
+// OnAck attaches follow-ups to the job. It writes nothing itself. If the handler
+// then returns nil, the worker commits the ack and the follow-ups together, all
+// or none. On any other outcome it drops them. A follow-up is therefore enqueued
+// once, however often the handler runs.
+//
+//	job.OnAck(mail.Change(Mail{To: "ann"}, queue.EnqueueOptions{}))
+//
+// Calls accumulate, up to 8,999 changes: the results of a typed queue's Change
+// and Flow methods, and queue.CursorChange values. Each message of a flow counts
+// as one. The ack is applied first, so a follow-up may reuse the message's ID.
+// The handler must not modify the payloads afterwards. A call while a [Step] is
+// running fails the message, because a later attempt may skip that step.
+//
+// If a change is invalid or the store refuses it, nothing is committed and the
+// attempt is a failure. The exception is queue.ErrFull: the worker keeps the
+// lease and repeats the commit, and releases the message after
+// Options.StoreFailures tries (20 if that is negative) or when it stops. Size
+// limits apply to each message's follow-ups, whatever other handlers attach.
+func (j *Job[T]) OnAck(changes ...queue.Change) {
+	if j.attempt == nil {
+		panic(errLiteralJob)
+	}
+	j.attempt.attached.addFollowUps(changes)
 }
 
-// finish records the result of a handler.
-func (w *worker) finish(m *job, v verdict) {
-	m.elapsed = w.now.Sub(m.started)
-	w.timings.handled(m.elapsed)
-	if v.panicked {
-		e := eventFor(EventPanicked, m)
-		e.Err = v.err
-		e.Elapsed = m.elapsed
-		w.emit(e, v.cause)
+// TakeFollowUps removes the follow-ups from the job and returns them. A
+// [Middleware] can then edit them, for example to add a header, and attach them
+// again with [Job.OnAck].
+func (j *Job[T]) TakeFollowUps() []queue.Change {
+	if j.attempt == nil {
+		return nil
 	}
-	w.survived(m, v)
-	w.noteSnooze(m, v)
-	if v.action == ActionUnhandled {
-		m.source.yieldUntil = w.now.Add(yieldPeriod)
-	}
-	if m.abandoned || m.lost != nil && !v.hasPause() {
-		w.drop(m, v)
-		return
-	}
-	m.running = false
-	m.settleAs(v, w.o.hooks)
-	for _, other := range w.jobs {
-		if other.held {
-			w.releaseIfPaused(other)
-		}
-	}
+	return j.attempt.attached.takeFollowUps()
 }
 
-// settleAs sets the verdict for the next commit.
-func (m *job) settleAs(v verdict, s hooks) {
-	m.verdict = v
-	m.delay = v.delay(s)
-	m.held = false
-	m.separate = false
+// SetResult sets the result that the worker commits with the ack, for the
+// message's [queue.Outcome] and its parent. It writes nothing itself. The value
+// is encoded like a payload, to at most 16 KiB. The last call counts.
+//
+// An invalid value returns a *queue.FieldError. Unless the handler sets another,
+// the worker then fails the message instead of acking it. It also does so after a
+// call while a [Step] is running, as for [Job.OnAck].
+func (j *Job[T]) SetResult(value any) error {
+	if j.attempt == nil {
+		return errLiteralJob
+	}
+	result, err := encodeField("Result", value, rules.MaxInlineBytes)
+	j.attempt.attached.setResult(result, err)
+	return err
 }
 
-// drop reports a result that came too late, and frees the slot.
-func (w *worker) drop(m *job, v verdict) {
-	e := eventFor(eventDropped, m)
-	e.Action = v.action
-	e.Elapsed = m.elapsed
-	e.Err = v.err
-	w.emit(e, v.line())
-	if !m.abandoned { // otherwise the release frees it
-		w.forget(m)
+// SetProgress reports a value for [queue.Outcome.Progress] without waiting for
+// the store. The worker writes the latest one with a lease renewal, about once a
+// second.
+//
+// The value is encoded like a payload, to at most 1 KiB. An invalid one returns a
+// *queue.FieldError and changes nothing.
+func (j *Job[T]) SetProgress(value any) error {
+	if j.attempt == nil {
+		return errLiteralJob
 	}
+	progress, err := encodeField("Progress", value, rules.MaxProgressBytes)
+	if len(progress) > 0 {
+		j.attempt.host.SetProgress(progress)
+	}
+	return err
 }
 
-// lose reports a lost claim. A running handler keeps its slot until it returns,
-// and a pause is still committed.
-func (w *worker) lose(m *job, err error) {
-	e := eventFor(EventLost, m)
-	e.Action = m.verdict.action
-	e.Elapsed = m.elapsed
-	e.Err = err
-	w.emit(e, "")
-	m.lost = err
-	switch {
-	case m.running:
-		w.interrupt(m, err)
-	case !m.verdict.hasPause():
-		w.forget(m)
+// ChildOutcomes reads the outcomes of the message's children from the store, in
+// the order of [queue.Flow.Children]. It returns nil if there are none.
+func (j *Job[T]) ChildOutcomes(ctx context.Context) ([]queue.Outcome, error) {
+	if j.attempt == nil {
+		return nil, errLiteralJob
 	}
+	if j.Children == 0 {
+		return nil, nil
+	}
+	return j.attempt.host.ChildOutcomes(ctx)
 }
 
-// interrupt cancels the context of a running handler.
-func (w *worker) interrupt(m *job, cause error) {
-	m.cancel(cause)
-	if m.cancelled.IsZero() || m.cancelled.After(w.now) {
-		m.cancelled = w.now
-		m.cause = cause
+// encodeField encodes value as JSON of at most limit bytes. Its error names the
+// field.
+func encodeField(field string, value any, limit int) ([]byte, error) {
+	encoded, err := rules.EncodeValue(value)
+	if err != nil {
+		reason := fmt.Sprintf("cannot be encoded as JSON (%v)", err)
+		return nil, &queue.FieldError{Field: field, Reason: reason, Err: queue.ErrInvalidPayload}
 	}
-}
-
-// forget frees the slot of a message.
-func (w *worker) forget(m *job) {
-	for i, other := range w.jobs {
-		if other == m {
-			w.jobs = append(w.jobs[:i], w.jobs[i+1:]...)
-			return
-		}
+	if reason, err := rules.CheckValue(encoded, limit); err != nil {
+		return nil, &queue.FieldError{Field: field, Reason: reason, Err: err}
 	}
-}
-
-// reportStuck reports handlers that ignore cancellation, and stops renewing
-// their leases so that the messages can be reaped. They keep their slots:
-// goroutines cannot be killed, and replacing them could exhaust memory.
-func (w *worker) reportStuck() {
-	for _, m := range w.jobs {
-		if !m.running || m.stuck || m.cancelled.IsZero() || !w.due(m.cancelled.Add(w.o.Grace)) {
-			continue
-		}
-		m.stuck = true
-		e := eventFor(EventStuck, m)
-		e.Elapsed = w.now.Sub(m.started)
-		e.Err = m.cause
-		w.emit(e, "")
-	}
+	return bytes.Clone(encoded), nil // the caller may reuse a json.RawMessage
 }

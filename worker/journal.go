@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
@@ -18,8 +17,8 @@ import (
 // A journal holds the steps of one attempt. The handler's context carries it.
 type journal struct {
 	receipt  queue.Receipt
-	save     func(checkpoint []byte) error              // makes it durable
-	attached *attach.State[queue.Change, queue.Outcome] // by OnAck and SetResult
+	save     func(checkpoint []byte) error // makes it durable
+	attached *attachments                  // by OnAck and SetResult
 
 	// saving is held during save, so that an older checkpoint never replaces a
 	// newer one. It is taken before mu.
@@ -39,7 +38,7 @@ type journalKey struct{}
 func journalOf(ctx context.Context) (*journal, error) {
 	j, ok := ctx.Value(journalKey{}).(*journal)
 	if !ok {
-		return nil, fmt.Errorf("a step needs the context of a handler; in a test, use worker.Try: %w", queue.ErrInvalid)
+		return nil, fmt.Errorf("a step needs the context of a handler; in a test, use workertest.Try: %w", queue.ErrInvalid)
 	}
 	return j, nil
 }
@@ -224,7 +223,7 @@ func (j *journal) end(err error) (checkpoint []byte, _ error) {
 // saveCheckpoint saves for the handler of m, whose context is ctx. It runs in the
 // handler's goroutine. The call itself outlasts ctx, so that finished work is
 // still recorded at a timeout or a shutdown.
-func (w *worker) saveCheckpoint(ctx context.Context, m *job, r queue.Receipt, checkpoint []byte) error {
+func (w *worker) saveCheckpoint(ctx context.Context, m *claim, r queue.Receipt, checkpoint []byte) error {
 	tries := w.o.StoreFailures
 	if tries < 0 {
 		tries = rules.DefaultStoreFailures

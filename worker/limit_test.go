@@ -65,7 +65,7 @@ func TestLimitedQueueStarvesNoOther(t *testing.T) {
 
 func TestPeriodicWhileIdleAndSaturated(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error {
+		w := s.start(Options{}, func(ctx context.Context, _ *Job[string]) error {
 			s.note(s.at().String())
 			return sleep(ctx, time.Hour)
 		})

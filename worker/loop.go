@@ -22,7 +22,7 @@ type worker struct {
 	stop      context.CancelFunc
 	kill      context.CancelFunc
 
-	jobs      []*job
+	jobs      []*claim
 	results   chan result
 	returned  chan func() // callbacks of finished store calls
 	calling   bool        // a store call is in progress

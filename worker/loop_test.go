@@ -70,7 +70,7 @@ func TestResultsShareACommit(t *testing.T) {
 		for _, id := range []string{"a", "b", "c", "d", "e"} {
 			gates[id] = make(chan struct{})
 		}
-		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *Job[string]) error {
 			<-gates[m.Value]
 			return nil
 		})
@@ -102,7 +102,7 @@ func TestFailingMessageBacksOffWithoutBlockingOthers(t *testing.T) {
 		}
 		var starts []time.Duration
 		good := 0
-		w := s.start(Options{Retry: RetryPolicy{Base: time.Second, MaxFailures: 5}}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Retry: RetryPolicy{Base: time.Second, MaxFailures: 5}}, func(_ context.Context, m *Job[string]) error {
 			if m.Value == "bad" {
 				starts = append(starts, s.at())
 				return errors.New("no")
@@ -128,8 +128,8 @@ func TestFailingMessageBacksOffWithoutBlockingOthers(t *testing.T) {
 func TestMessageIsDeliveredWhole(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.put("mail", "a", "chat-42")
-		var got queue.Received[string]
-		w := s.start(Options{Label: "phone"}, func(_ context.Context, m *queue.Received[string]) error {
+		var got Job[string]
+		w := s.start(Options{Label: "phone"}, func(_ context.Context, m *Job[string]) error {
 			got = *m
 			e, err := s.store.Show(context.Background(), "mail", "a")
 			if err != nil {

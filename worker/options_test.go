@@ -31,13 +31,13 @@ func TestQueueOptionsReplaceThoseOfThePool(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		tag := func(text string) []Middleware {
 			return []Middleware{func(next Handler[json.RawMessage]) Handler[json.RawMessage] {
-				return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+				return func(ctx context.Context, m *Job[json.RawMessage]) error {
 					s.note(text)
 					return next(ctx, m)
 				}
 			}}
 		}
-		h := func(_ context.Context, m *queue.Received[string]) error {
+		h := func(_ context.Context, m *Job[string]) error {
 			s.note(m.Deadline.Sub(s.began).String())
 			return nil
 		}

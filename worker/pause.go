@@ -63,12 +63,12 @@ func (v verdict) withPause(d *queue.Delivery) verdict {
 
 // onlyPauses reports whether m has lost its claim, and keeps its slot only until
 // its handler's pause is committed.
-func (m *job) onlyPauses() bool { return m.lost != nil && !m.running }
+func (m *claim) onlyPauses() bool { return m.lost != nil && !m.running }
 
 var errPaused = errors.New("another message has paused its queue or group")
 
 // pauses reports whether the verdict has a pause that applies to m.
-func (v verdict) pauses(m *job) bool {
+func (v verdict) pauses(m *claim) bool {
 	if !v.hasPause() {
 		return false
 	}
@@ -79,8 +79,8 @@ func (v verdict) pauses(m *job) bool {
 // releaseIfPaused releases a job that has not started, if a handler has asked for
 // a pause that is not committed yet. The release repeats that pause, so that the
 // job cannot be claimed again before it, even if the first one is delayed.
-func (w *worker) releaseIfPaused(m *job) bool {
-	at := slices.IndexFunc(w.jobs, func(other *job) bool { return other.verdict.pauses(m) })
+func (w *worker) releaseIfPaused(m *claim) bool {
+	at := slices.IndexFunc(w.jobs, func(other *claim) bool { return other.verdict.pauses(m) })
 	if at < 0 {
 		return false
 	}

@@ -19,7 +19,7 @@ func TestOnlyCallsInFlightAreMadeDuringABan(t *testing.T) {
 			for i := range 1000 {
 				s.enqueue(fmt.Sprint(i))
 			}
-			call := func(context.Context, *queue.Received[string]) error {
+			call := func(context.Context, *Job[string]) error {
 				banned := s.at() < time.Minute
 				time.Sleep(100 * time.Millisecond)
 				if !banned {
@@ -50,7 +50,7 @@ func TestPauseStopsMessagesThatWereJustClaimed(t *testing.T) {
 			return nil
 		}
 		s.enqueue("quick", "refused", "claimed")
-		w := s.start(Options{Concurrency: 2}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 2}, func(_ context.Context, m *Job[string]) error {
 			s.note(m.Value)
 			if m.Value == "quick" {
 				return nil
@@ -70,7 +70,7 @@ func TestPauseGroupLeavesOtherGroupsRunning(t *testing.T) {
 		for _, id := range []string{"a1", "a2", "b1", "b2"} {
 			must(queue.New[string](s.store, "mail").Enqueue(t.Context(), id, queue.EnqueueOptions{Group: id[:1]}))
 		}
-		w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{}, func(_ context.Context, m *Job[string]) error {
 			s.note(fmt.Sprint(m.Value, " ", s.at()))
 			if m.Value == "a1" && m.Attempt() == 1 {
 				return PauseGroup(time.Minute)
@@ -101,7 +101,7 @@ func TestPauseOutlivesTheClaim(t *testing.T) {
 				for _, id := range []string{"a", "b"} {
 					must(queue.New[string](s.store, "mail").Enqueue(t.Context(), id, queue.EnqueueOptions{ID: id, Group: "g"}))
 				}
-				w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
+				w := s.start(Options{}, func(_ context.Context, m *Job[string]) error {
 					if m.ID == "b" {
 						s.note(s.at().String())
 						return nil
@@ -121,10 +121,10 @@ func TestPauseOutlivesTheClaim(t *testing.T) {
 
 func TestPauseLength(t *testing.T) {
 	for given, length := range map[time.Duration]time.Duration{-1: time.Second, 0: time.Second, time.Hour: time.Hour} {
-		h := func(context.Context, *queue.Received[int]) error {
+		h := func(context.Context, *Job[int]) error {
 			return fmt.Errorf("HTTP 429: %w", PauseGroup(given))
 		}
-		got := Try(t.Context(), h, 1, TryOptions{})
+		got := try(t.Context(), h, 1, queue.Delivery{Receipt: queue.Receipt{Queue: "try"}}, Options{})
 		want(t, "action", got.Action, ActionPause)
 		want(t, "changes", got.Changes, []queue.Change{queue.PauseChange{Queue: "try", Options: queue.PauseOptions{For: length}}})
 	}
@@ -133,7 +133,7 @@ func TestPauseLength(t *testing.T) {
 func TestExpiryWhileHandling(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		must(queue.New[string](s.store, "mail").Enqueue(t.Context(), "a", queue.EnqueueOptions{ID: "a", TTL: time.Second}))
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error {
+		w := s.start(Options{}, func(context.Context, *Job[string]) error {
 			time.Sleep(2 * time.Second)
 			return Snooze(0)
 		})

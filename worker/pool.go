@@ -45,7 +45,7 @@ func NewPool(store queue.Store, o Options) *Pool { return &Pool{store: store, o:
 func Add[T any](p *Pool, q queue.Queue[T], h Handler[T], o Options) {
 	s := source{name: q.Name(), o: o}
 	if h != nil {
-		s.run = typed(q, h)
+		s.run = decoding(h)
 	}
 	if err := p.add(s, q.Store()); err != nil && p.err == nil {
 		p.err = fmt.Errorf("queue %q: %w", q.Name(), err)
@@ -130,19 +130,4 @@ type source struct {
 	expectSuspect bool      // the last message that was claimed or reaped is a suspect
 	yieldUntil    time.Time // until then, other workers claim first after a wake-up
 	claimAt       time.Time // when the present wait for them ends
-}
-
-// A rawHandler is a Handler that decodes the payload itself.
-type rawHandler func(context.Context, queue.Delivery) error
-
-// typed adapts h to a rawHandler. Decoding runs in the handler's goroutine,
-// because it can call user code.
-func typed[T any](q queue.Queue[T], h Handler[T]) rawHandler {
-	return func(ctx context.Context, d queue.Delivery) error {
-		value, err := q.Decode(d)
-		if err != nil {
-			return Fail(err) // retrying would not help
-		}
-		return h(ctx, &queue.Received[T]{Delivery: d, ID: d.Receipt.ID, Value: value})
-	}
 }

@@ -25,7 +25,7 @@ func (s *fixture) pool(o Options, names []string, weights ...int) *runningWorker
 		if weights != nil {
 			qo.Weight = weights[i]
 		}
-		Add(pool, queue.New[string](s.tap, name), func(ctx context.Context, m *queue.Received[string]) error {
+		Add(pool, queue.New[string](s.tap, name), func(ctx context.Context, m *Job[string]) error {
 			s.note(name + "/" + m.Value)
 			return sleep(ctx, time.Second)
 		}, qo)
@@ -152,7 +152,7 @@ func TestPoolReapsByMaxExpiries(t *testing.T) {
 		for i, name := range []string{"x", "y", "z"} {
 			s.put(name, "0", "")
 			must(s.store.Claim(t.Context(), name, queue.ClaimOptions{Lease: time.Second}))
-			Add(pool, queue.New[string](s.tap, name), func(context.Context, *queue.Received[string]) error { return Snooze(time.Hour) },
+			Add(pool, queue.New[string](s.tap, name), func(context.Context, *Job[string]) error { return Snooze(time.Hour) },
 				Options{Retry: RetryPolicy{MaxExpiries: []uint64{1, 5, 1}[i]}})
 		}
 		s.pass(2 * time.Second)

@@ -10,7 +10,7 @@ import (
 
 // renewable reports whether the lease should be renewed: the handler is running
 // normally or is held, or the settlement has to wait for another commit.
-func (m *job) renewable() bool {
+func (m *claim) renewable() bool {
 	if m.lost != nil {
 		return false
 	}
@@ -35,7 +35,7 @@ func (w *worker) renewalDue() bool {
 // renew extends all leases in one commit when the first is due. If one is lost,
 // the next iteration retries the others without it.
 func (w *worker) renew() bool {
-	return w.renewalDue() && w.extend((*job).renewable)
+	return w.renewalDue() && w.extend((*claim).renewable)
 }
 
 // progressEvery is the least time between a renewal and one for progress, and
@@ -43,7 +43,7 @@ func (w *worker) renew() bool {
 const progressEvery = time.Second
 
 // setProgress is called by handlers.
-func (w *worker) setProgress(m *job, progress []byte) {
+func (w *worker) setProgress(m *claim, progress []byte) {
 	if m.progress.Swap(&progress) == nil {
 		w.wakeForProgress()
 	}
@@ -58,17 +58,17 @@ func (w *worker) wakeForProgress() {
 
 // writeProgress renews the leases with new progress early.
 func (w *worker) writeProgress() bool {
-	return w.extend(func(m *job) bool {
+	return w.extend(func(m *claim) bool {
 		return m.progress.Load() != nil && m.renewable() && w.due(m.started.Add(progressEvery)) && w.due(w.progressAt)
 	})
 }
 
 // extend renews the selected leases, and reports whether it started a call.
-func (w *worker) extend(selected func(*job) bool) bool {
+func (w *worker) extend(selected func(*claim) bool) bool {
 	if !slices.ContainsFunc(w.jobs, selected) || !w.due(w.renewing.after) {
 		return false
 	}
-	var kept []*job
+	var kept []*claim
 	var sent []*[]byte
 	var changes []queue.Change
 	for _, m := range w.jobs {
@@ -98,7 +98,7 @@ func (w *worker) extend(selected func(*job) bool) bool {
 	return true
 }
 
-func (w *worker) renewed(kept []*job, applied []queue.Applied, began mark, err error) {
+func (w *worker) renewed(kept []*claim, applied []queue.Applied, began mark, err error) {
 	var refused *queue.UpdateError
 	switch {
 	case err == nil:

@@ -51,7 +51,7 @@ func TestLostAndStuck(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		free := make(chan struct{})
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { <-free; return nil })
+		w := s.start(Options{}, func(context.Context, *Job[string]) error { <-free; return nil })
 		synctest.Wait()
 		taken := s.take("a")
 		s.pass(time.Minute)
@@ -98,7 +98,7 @@ func TestRenewalsDoNotStarveSettlements(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("long", "short")
 		s.tap.before = func(string) error { time.Sleep(25 * time.Second); return nil }
-		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *Job[string]) error {
 			if m.Value == "short" {
 				return nil
 			}

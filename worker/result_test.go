@@ -17,7 +17,7 @@ func TestInvalidResultFailsOnlyItsMessage(t *testing.T) {
 		s.configure("mail", queue.Settings{Retention: time.Hour})
 		values := map[string]any{"good": 7, "large": strings.Repeat("x", rules.MaxInlineBytes), "func": t.Log, "raw": json.RawMessage("{")}
 		s.enqueue("large", "func", "raw", "good")
-		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *Job[string]) error {
 			_ = m.SetResult(t.Log) // the last call counts
 			want(t, "refused "+m.ID, errors.Is(m.SetResult(values[m.ID]), queue.ErrInvalid), m.ID != "good")
 			return nil
@@ -44,7 +44,7 @@ func TestResultOnAFullDiskDelaysOnlyItsMessage(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *Job[string]) error {
 			if m.ID == "big" {
 				return m.SetResult(1)
 			}
@@ -68,7 +68,7 @@ func TestProgress(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{}, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{}, func(ctx context.Context, m *Job[string]) error {
 			for i := range 2500 {
 				want(t, "error", m.SetProgress(i), nil)
 				time.Sleep(time.Millisecond)

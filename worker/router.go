@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -37,23 +36,23 @@ func Handle[T any](r *Router, kind string, h Handler[T]) error {
 	case r.handlers == nil:
 		r.handlers = map[string]rawHandler{}
 	}
-	r.handlers[kind] = typed(queue.Queue[T]{}, h)
+	r.handlers[kind] = decoding(h)
 	return nil
 }
 
-// Dispatch is a [Handler] that decodes m.Value and calls the handler of its
+// Dispatch is a [Handler] that decodes job.Value and calls the handler of its
 // kind. A value that does not decode fails the message at once. An unknown kind
 // returns [ErrUnknownKind].
-func (r *Router) Dispatch(ctx context.Context, m *queue.Received[json.RawMessage]) error {
-	if run := r.handlers[m.Kind]; run != nil {
-		return run.handle(ctx, m)
+func (r *Router) Dispatch(ctx context.Context, job *Job[json.RawMessage]) error {
+	if run := r.handlers[job.Kind]; run != nil {
+		return run(ctx, job)
 	}
-	return fmt.Errorf("kind %q: %w", m.Kind, ErrUnknownKind)
+	return fmt.Errorf("kind %q: %w", job.Kind, ErrUnknownKind)
 }
 
-// Middleware wraps a handler of any type. It runs before m.Value is decoded, so
-// it may replace the value and it sees decoding errors. It passes m or a copy
-// of it to next. A panic in next passes through it.
+// Middleware wraps a handler of any type. It runs before job.Value is decoded, so
+// it may replace the value and it sees decoding errors. It passes the job or
+// a copy of it to next. A panic in next passes through it.
 //
 // Returning nil acks the message, even if next was not called or has failed.
 // The follow-ups of a failed call to next are dropped, so it may be repeated.
@@ -61,11 +60,8 @@ func (r *Router) Dispatch(ctx context.Context, m *queue.Received[json.RawMessage
 // [ActionFor] classifies the error from next.
 type Middleware func(next Handler[json.RawMessage]) Handler[json.RawMessage]
 
-func wrap(run rawHandler, middleware []Middleware) (rawHandler, error) {
-	if len(middleware) == 0 {
-		return run, nil
-	}
-	h := run.handle
+// wrap returns h inside the middleware.
+func wrap(h rawHandler, middleware []Middleware) (rawHandler, error) {
 	for i, outer := range slices.Backward(middleware) {
 		if outer != nil {
 			h = outer(droppingOnError(h))
@@ -74,37 +70,28 @@ func wrap(run rawHandler, middleware []Middleware) (rawHandler, error) {
 			return nil, &queue.FieldError{Field: fmt.Sprintf("Middleware[%d]", i), Reason: "must not be or return nil", Err: queue.ErrInvalid}
 		}
 	}
-	return typed(queue.Queue[json.RawMessage]{}, h), nil
+	return h, nil
 }
 
 // droppingOnError removes the follow-ups that h attached if it does not succeed,
 // so that a middleware which runs it again does not commit them twice. It also
 // frees the names of its steps.
-func droppingOnError(h Handler[json.RawMessage]) Handler[json.RawMessage] {
-	return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
-		attached := attach.Of(m)
-		before := attached.Len()
-		rewind := func() {}
-		if steps, ok := ctx.Value(journalKey{}).(*journal); ok {
-			rewind = steps.mark()
+func droppingOnError(h rawHandler) rawHandler {
+	return func(ctx context.Context, job *Job[json.RawMessage]) error {
+		if job.attempt == nil {
+			return errLiteralJob
 		}
+		dropFollowUps := job.attempt.attached.mark()
+		freeSteps := job.attempt.steps.mark()
 		succeeded := false
 		defer func() { // also after a panic, which the middleware may recover
 			if !succeeded {
-				attached.Truncate(before)
-				rewind()
+				dropFollowUps()
+				freeSteps()
 			}
 		}()
-		err := h(ctx, m)
+		err := h(ctx, job)
 		succeeded = err == nil
 		return err
 	}
-}
-
-// handle adapts run to a Handler.
-func (run rawHandler) handle(ctx context.Context, m *queue.Received[json.RawMessage]) error {
-	m.OnAck() // share attachments with the copy, also if no worker has bound m
-	d := m.Delivery
-	d.Payload = m.Value
-	return run(ctx, d)
 }

@@ -8,11 +8,11 @@ import (
 )
 
 // ready returns the jobs that can be settled now.
-func (w *worker) ready() []*job {
+func (w *worker) ready() []*claim {
 	if !w.due(w.settling.after) {
 		return nil
 	}
-	var ready []*job
+	var ready []*claim
 	for _, m := range w.jobs {
 		if !m.running && !m.held && w.due(m.after) {
 			ready = append(ready, m)
@@ -22,7 +22,7 @@ func (w *worker) ready() []*job {
 }
 
 // settled reports a committed settlement and frees the slot.
-func (w *worker) settled(m *job, r queue.Returned) {
+func (w *worker) settled(m *claim, r queue.Returned) {
 	if m.onlyPauses() { // EventLost has reported the message
 		w.forget(m)
 		return
@@ -67,7 +67,7 @@ func (w *worker) settled(m *job, r queue.Returned) {
 }
 
 // refuse handles a refused settlement or renewal.
-func (w *worker) refuse(m *job, err error) {
+func (w *worker) refuse(m *claim, err error) {
 	switch {
 	case m.onlyPauses(): // the next handler that is refused asks again
 		e := eventFor(EventStoreFailed, m)
@@ -104,7 +104,7 @@ func (w *worker) refuse(m *job, err error) {
 }
 
 // retrySettling schedules another try for one settlement, with its own backoff.
-func (w *worker) retrySettling(m *job, err error) {
+func (w *worker) retrySettling(m *claim, err error) {
 	p := callBackoff{failures: m.tries}
 	m.tries++
 	m.err = err

@@ -28,7 +28,7 @@ func TestUpdateRefusedByOneStaleClaim(t *testing.T) {
 		for _, id := range []string{"a", "b", "c", "d"} {
 			gates[id] = make(chan struct{})
 		}
-		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *Job[string]) error {
 			<-gates[m.Value]
 			return nil
 		})
@@ -72,7 +72,7 @@ func TestTransientErrors(t *testing.T) {
 					s.enqueue(fmt.Sprint(i))
 				}
 				first := map[string]bool{}
-				w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *queue.Received[string]) error {
+				w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *Job[string]) error {
 					var again bool
 					s.locked(func() { again, first[m.Value] = first[m.Value], true })
 					if again {
@@ -113,7 +113,7 @@ func TestWorkerGivesUp(t *testing.T) {
 					return nil
 				}
 				s.enqueue("a")
-				w := s.start(Options{StoreFailures: 5}, func(ctx context.Context, _ *queue.Received[string]) error {
+				w := s.start(Options{StoreFailures: 5}, func(ctx context.Context, _ *Job[string]) error {
 					if op == "extend" {
 						return sleep(ctx, time.Hour)
 					}
@@ -218,7 +218,7 @@ func TestUnexpectedRefusal(t *testing.T) {
 // Fail finds a name that is free.
 func TestFailNeverCollides(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return Fail(errFlaky) })
+		w := s.start(Options{}, func(context.Context, *Job[string]) error { return Fail(errFlaky) })
 		for range 2 {
 			s.enqueue("a")
 			synctest.Wait()

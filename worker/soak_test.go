@@ -26,7 +26,7 @@ func TestManyMessages(t *testing.T) {
 		}
 		draw := rand.New(rand.NewPCG(testrun.Seed(t), 0))
 		done := map[int]int{}
-		h := func(ctx context.Context, m *queue.Received[int]) error {
+		h := func(ctx context.Context, m *Job[int]) error {
 			var roll int
 			s.locked(func() { roll = draw.IntN(100) })
 			if err := sleep(ctx, time.Duration(roll)*time.Millisecond); err != nil {

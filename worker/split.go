@@ -13,7 +13,7 @@ const maxBatchBytes = 16 << 20
 
 // fitting returns the longest prefix of ready that one commit should settle,
 // leaving space for the claims. It marks the other jobs as deferred.
-func fitting(ready []*job) []*job {
+func fitting(ready []*claim) []*claim {
 	changes := 0
 	bytes := 0
 	for i, m := range ready {

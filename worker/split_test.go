@@ -57,7 +57,7 @@ func TestOversizedBatchIsSplit(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.tap.Store = &limitedStore{Store: s.store, limit: 100, refusal: c.refusal}
-				w, commit := ackTogether(s, Options{}, []string{"a", "b", "huge", "c"}, func(m *queue.Received[string]) error {
+				w, commit := ackTogether(s, Options{}, []string{"a", "b", "huge", "c"}, func(m *Job[string]) error {
 					if m.ID == "huge" {
 						return onAck(m, sizedFollowUp(101))
 					}
@@ -79,7 +79,7 @@ func TestBatchIsBoundedByBytes(t *testing.T) {
 		store := &limitedStore{Store: s.store, limit: maxBatchBytes, refusal: tooLarge}
 		s.tap.Store = store
 		big := sizedFollowUp(maxBatchBytes/2 + 1)
-		w, commit := ackTogether(s, Options{Lease: 3 * time.Second, ReapEvery: time.Second}, strings.Fields("a b c d e f g"), func(m *queue.Received[string]) error {
+		w, commit := ackTogether(s, Options{Lease: 3 * time.Second, ReapEvery: time.Second}, strings.Fields("a b c d e f g"), func(m *Job[string]) error {
 			return onAck(m, big)
 		})
 		s.tap.mu.Lock()

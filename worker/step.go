@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -17,7 +18,7 @@ import (
 // before that, runs again.
 //
 //	url, err := worker.Step(ctx, "upload", func(ctx context.Context) (string, error) {
-//		return upload(ctx, m.Value.Path)
+//		return upload(ctx, job.Value.Path)
 //	})
 //	if err != nil {
 //		return err
@@ -51,7 +52,7 @@ import (
 //
 // After any error that is not from f or ctx, no further step starts, and the
 // message is not acked even if the handler returns nil. Outside a handler, Step
-// returns queue.ErrInvalid; test a handler with [Try].
+// returns queue.ErrInvalid; test a handler with package workertest.
 func Step[T any](ctx context.Context, name string, f func(context.Context) (T, error)) (T, error) {
 	var zero T
 	j, err := journalOf(ctx)
@@ -81,24 +82,24 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 			j.free(name)
 		}
 	}()
-	edits := j.attached.Edits()
+	version := j.attached.version()
 	value, err := f(ctx)
 	if err != nil {
 		return zero, fmt.Errorf("step %q: %w", name, err)
 	}
 	succeeded = true
-	if j.attached.Edits() != edits {
+	if j.attached.version() != version {
 		// The step stays unsaved, or reprocessing would skip it and lose them.
 		return zero, j.fail(name, errAttachedInStep)
 	}
 
-	encoded := queue.New[T](nil, j.receipt.Queue).Message(value, queue.EnqueueOptions{})
-	if encoded.Err != nil {
-		return zero, j.fail(name, encoded.Err)
+	encoded, err := rules.EncodeValue(value)
+	if err != nil {
+		return zero, j.fail(name, fmt.Errorf("%w: %w", queue.ErrInvalidPayload, err))
 	}
 	result := json.RawMessage("null") // for an empty json.RawMessage
-	if len(encoded.Payload) > 0 {
-		result = bytes.Clone(encoded.Payload)
+	if len(encoded) > 0 {
+		result = bytes.Clone(encoded)
 	}
 	value, err = decode(result)
 	if err != nil {

@@ -37,7 +37,7 @@ func (s *fixture) step(ctx context.Context, name string) error {
 }
 
 // twoSteps ignores their errors.
-func (s *fixture) twoSteps(ctx context.Context, _ *queue.Received[string]) error {
+func (s *fixture) twoSteps(ctx context.Context, _ *Job[string]) error {
 	_ = s.step(ctx, "first")
 	_ = s.step(ctx, "second")
 	return nil
@@ -54,9 +54,9 @@ func stepNames(checkpoint []byte) (names []string) {
 	return names
 }
 
-func tryWith(checkpoint []byte, h func(context.Context) error) Result {
-	handler := func(ctx context.Context, _ *queue.Received[string]) error { return h(ctx) }
-	return Try(context.Background(), handler, "", TryOptions{Delivery: queue.Delivery{Checkpoint: checkpoint}})
+func tryWith(checkpoint []byte, h func(context.Context) error) Settlement {
+	handler := func(ctx context.Context, _ *Job[string]) error { return h(ctx) }
+	return try(context.Background(), handler, "", queue.Delivery{Checkpoint: checkpoint}, Options{})
 }
 
 func TestStepReturnsTheSavedResult(t *testing.T) {
@@ -145,11 +145,11 @@ func TestStepMistakesFailTheMessage(t *testing.T) {
 }
 
 func TestAttachingInAStepFailsTheMessage(t *testing.T) {
-	for name, attach := range map[string]func(*queue.Received[string]){
-		"OnAck":     func(m *queue.Received[string]) { m.OnAck(queue.EnqueueChange{Queue: "next"}) },
-		"SetResult": func(m *queue.Received[string]) { _ = m.SetResult(1) },
+	for name, attach := range map[string]func(*Job[string]){
+		"OnAck":     func(m *Job[string]) { m.OnAck(queue.EnqueueChange{Queue: "next"}) },
+		"SetResult": func(m *Job[string]) { _ = m.SetResult(1) },
 	} {
-		r := Try(t.Context(), func(ctx context.Context, m *queue.Received[string]) error {
+		r := try(t.Context(), func(ctx context.Context, m *Job[string]) error {
 			attach(m)
 			_, _ = Step(ctx, "clean", returning(1))
 			attach(m)
@@ -160,7 +160,7 @@ func TestAttachingInAStepFailsTheMessage(t *testing.T) {
 				return 1, nil
 			})
 			return nil
-		}, "", TryOptions{})
+		}, "", queue.Delivery{}, Options{})
 		want(t, name, fmt.Sprint(r.Action, stepNames(r.Checkpoint), errors.Is(r.Err, queue.ErrInvalid)), "fail[clean] true")
 	}
 }
@@ -168,7 +168,7 @@ func TestAttachingInAStepFailsTheMessage(t *testing.T) {
 func TestStepAfterTheHandlersOwnCheckpoint(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("step", "sleep")
-		w := s.start(Options{}, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{}, func(ctx context.Context, m *Job[string]) error {
 			want(t, "save", s.store.SaveCheckpoint(ctx, m.Receipt, []byte("7")), nil)
 			if m.ID == "sleep" {
 				return Sleep(ctx, "nap", time.Hour)
@@ -197,7 +197,7 @@ func TestFailedStepMayBeCalledAgain(t *testing.T) {
 func TestMiddlewareRepeatsOnlyUnfinishedSteps(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		again := func(next Handler[json.RawMessage]) Handler[json.RawMessage] {
-			return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+			return func(ctx context.Context, m *Job[json.RawMessage]) error {
 				_ = s.step(ctx, "middleware")
 				_ = next(ctx, m)
 				return next(ctx, m)
@@ -205,14 +205,14 @@ func TestMiddlewareRepeatsOnlyUnfinishedSteps(t *testing.T) {
 		}
 		var router Router
 		calls := 0
-		_ = Handle(&router, "", func(ctx context.Context, _ *queue.Received[string]) error {
+		_ = Handle(&router, "", func(ctx context.Context, _ *Job[string]) error {
 			calls++
 			if err := s.step(ctx, "first"); err != nil || calls == 1 {
 				return errors.Join(err, errors.New("once"))
 			}
 			return s.step(ctx, "second")
 		})
-		r := Try(s.t.Context(), router.Dispatch, json.RawMessage(`""`), TryOptions{Options: Options{Middleware: []Middleware{again}}})
+		r := try(s.t.Context(), router.Dispatch, json.RawMessage(`""`), queue.Delivery{}, Options{Middleware: []Middleware{again}})
 		want(t, "action", r.Action, ActionAck)
 		want(t, "steps", s.noted(), []string{"middleware 0s", "first 0s", "second 0s"})
 	})
@@ -222,7 +222,7 @@ func TestConcurrentStepsAreDurableOnReturn(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		const n = 20
 		s.enqueue("a")
-		w := s.start(Options{}, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{}, func(ctx context.Context, m *Job[string]) error {
 			var steps sync.WaitGroup
 			for i := range n {
 				steps.Go(func() {
@@ -290,7 +290,7 @@ func TestStepWhoseSaveFails(t *testing.T) {
 func TestStepAfterALostLease(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		w := s.start(Options{}, func(ctx context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{}, func(ctx context.Context, m *Job[string]) error {
 			_, err := Step(ctx, "slow", func(ctx context.Context) (queue.Delivery, error) {
 				must(s.store.Reap(ctx, queue.ReapOptions{Receipt: &m.Receipt}))
 				return s.store.Load(ctx, "mail", "a", queue.LoadOptions{Lease: time.Hour})
@@ -309,7 +309,7 @@ func TestStepAfterALostLease(t *testing.T) {
 func TestShutdownSavesTheFinishedStep(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error {
+		w := s.start(Options{}, func(ctx context.Context, _ *Job[string]) error {
 			_, err := Step(ctx, "slow", func(ctx context.Context) (int, error) {
 				<-ctx.Done()
 				return 1, nil
@@ -333,7 +333,7 @@ func TestSleep(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
-				h := func(ctx context.Context, m *queue.Received[string]) error {
+				h := func(ctx context.Context, m *Job[string]) error {
 					_ = s.step(ctx, "before "+m.ID)
 					if m.ID == "a" {
 						_ = Sleep(ctx, "nap", time.Hour) // ignoring the error skips nothing
@@ -370,7 +370,7 @@ func TestSleepIsRecordedOnlyWithItsSnooze(t *testing.T) {
 			return nil
 		}
 		s.enqueue("a")
-		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error {
+		w := s.start(Options{}, func(ctx context.Context, _ *Job[string]) error {
 			return errors.Join(Sleep(ctx, "nap", 24*time.Hour), s.step(ctx, "after"))
 		})
 		s.pass(25 * time.Hour)
@@ -383,7 +383,7 @@ func TestSleepIsRecordedOnlyWithItsSnooze(t *testing.T) {
 
 func TestOnlyExpiriesSinceTheLastStepMakeASuspect(t *testing.T) {
 	start := func(s *fixture) *runningWorker {
-		return s.start(Options{Concurrency: 2}, func(ctx context.Context, m *queue.Received[string]) error {
+		return s.start(Options{Concurrency: 2}, func(ctx context.Context, m *Job[string]) error {
 			s.note(fmt.Sprint(m.ID, " ", s.at()))
 			_ = sleep(ctx, 5*time.Second)
 			_, err := Step(ctx, "one", returning(1))

@@ -58,7 +58,7 @@ func (s *source) suspects(expiries, uncounted uint64) bool {
 	return expiries-uncounted >= suspectExpiries || s.lastAttempt(expiries, uncounted)
 }
 
-func (m *job) lastAttempt() bool {
+func (m *claim) lastAttempt() bool {
 	if m.advanced.Load() {
 		return m.source.lastAttempt(m.d.Expiries, m.d.Expiries)
 	}
@@ -67,7 +67,7 @@ func (m *job) lastAttempt() bool {
 
 // noteAdvance is called by a handler that has saved a step. The loop may be
 // waiting for that to claim again.
-func (w *worker) noteAdvance(m *job) {
+func (w *worker) noteAdvance(m *claim) {
 	if !m.advanced.Swap(true) {
 		w.wakeForProgress()
 	}
@@ -75,19 +75,19 @@ func (w *worker) noteAdvance(m *job) {
 
 // active reports whether a crash or a claim has to consider m. A stuck handler
 // may never return.
-func (m *job) active() bool { return !m.running || !m.stuck }
+func (m *claim) active() bool { return !m.running || !m.stuck }
 
 // delaysLastAttempt reports whether a last attempt must wait for m.
-func (w *worker) delaysLastAttempt(m *job) bool {
+func (w *worker) delaysLastAttempt(m *claim) bool {
 	return m.active() && (!m.running || !w.due(m.started.Add(longRunning)))
 }
 
 // busy reports whether a last attempt must wait for a running handler.
 func (w *worker) busy() bool {
-	return slices.ContainsFunc(w.jobs, func(m *job) bool { return m.running && w.delaysLastAttempt(m) })
+	return slices.ContainsFunc(w.jobs, func(m *claim) bool { return m.running && w.delaysLastAttempt(m) })
 }
 
-func (w *worker) isSuspect(m *job) bool {
+func (w *worker) isSuspect(m *claim) bool {
 	if !m.source.suspects(m.d.Expiries, m.d.UncountedExpiries) {
 		return false
 	}
@@ -95,7 +95,7 @@ func (w *worker) isSuspect(m *job) bool {
 }
 
 // survived records that the handler of a suspect has returned.
-func (w *worker) survived(m *job, v verdict) {
+func (w *worker) survived(m *claim, v verdict) {
 	if !m.suspect || v.acks() {
 		return
 	}
@@ -107,8 +107,8 @@ func (w *worker) survived(m *job, v verdict) {
 
 // dispatch starts the jobs that one commit has claimed. If there are suspects,
 // it holds the first and releases all other jobs.
-func (w *worker) dispatch(jobs []*job) {
-	first := slices.IndexFunc(jobs, func(m *job) bool { return m.suspect })
+func (w *worker) dispatch(jobs []*claim) {
+	first := slices.IndexFunc(jobs, func(m *claim) bool { return m.suspect })
 	for i, m := range jobs {
 		switch {
 		case w.phase != running:
@@ -132,7 +132,7 @@ func (w *worker) dispatch(jobs []*job) {
 
 // startHeld starts the suspect that is held, if its wait is over.
 func (w *worker) startHeld() {
-	at := slices.IndexFunc(w.jobs, func(m *job) bool { return m.held })
+	at := slices.IndexFunc(w.jobs, func(m *claim) bool { return m.held })
 	if at < 0 {
 		return
 	}
@@ -165,7 +165,7 @@ var errLate = errors.New("its NotAfter may have passed while it waited to run al
 // mayBeLate reports whether the NotAfter of m may have passed since its claim.
 // It counts from the store's time of the claim, because the worker's clock may
 // differ. After a clock jump only the store can tell.
-func (w *worker) mayBeLate(m *job) bool {
+func (w *worker) mayBeLate(m *claim) bool {
 	if m.d.NotAfter.IsZero() {
 		return false
 	}
@@ -173,7 +173,7 @@ func (w *worker) mayBeLate(m *job) bool {
 	return w.jumps > m.claimed.jumps || w.due(m.claimed.at.Add(left))
 }
 
-func (w *worker) emitSuspect(kind EventKind, m *job) {
+func (w *worker) emitSuspect(kind EventKind, m *claim) {
 	e := eventFor(kind, m)
 	e.Expiries = m.d.Expiries
 	e.Count = w.working()
@@ -182,7 +182,7 @@ func (w *worker) emitSuspect(kind EventKind, m *job) {
 
 // isolating reports whether a suspect forbids claims in the commit that settles
 // the given jobs.
-func (w *worker) isolating(settling []*job) bool {
+func (w *worker) isolating(settling []*claim) bool {
 	for _, m := range w.jobs {
 		forbids := m.held || !w.due(w.isolation.pauseUntil)
 		if m.alone && (m.lastAttempt() || !m.advanced.Load() && !w.due(m.started.Add(m.source.o.Lease))) {

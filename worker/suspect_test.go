@@ -35,7 +35,7 @@ func (s *fixture) addSuspect(id string, n int) {
 // timed returns a handler that notes when it starts, and works for the
 // message's duration or else for a second.
 func (s *fixture) timed(durations map[string]time.Duration) Handler[string] {
-	return func(ctx context.Context, m *queue.Received[string]) error {
+	return func(ctx context.Context, m *Job[string]) error {
 		s.note(fmt.Sprint(m.ID, " ", s.at()))
 		return sleep(ctx, max(durations[m.ID], time.Second))
 	}
@@ -75,7 +75,7 @@ func (s *fixture) crashRepeatedly(maxExpiries uint64, keys int, crashAfter time.
 			}
 		}
 		crashed := false
-		h := func(ctx context.Context, m *queue.Received[string]) error {
+		h := func(ctx context.Context, m *Job[string]) error {
 			if m.ID != "2" && m.ID != "3" && m.ID != "14" {
 				return sleep(ctx, 2*crashAfter)
 			}
@@ -237,7 +237,7 @@ func TestSuspectIgnoresStuckHandlers(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("stuck")
 		free := make(chan struct{})
-		w := s.start(Options{Concurrency: 2, Timeout: time.Second}, func(_ context.Context, m *queue.Received[string]) error {
+		w := s.start(Options{Concurrency: 2, Timeout: time.Second}, func(_ context.Context, m *Job[string]) error {
 			if m.ID == "stuck" {
 				<-free
 			}
@@ -256,7 +256,7 @@ func TestSuspectIgnoresStuckHandlers(t *testing.T) {
 func TestSnoozingSuspectRunsAloneOnce(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.addSuspect("a", 2)
-		w := s.start(Options{Concurrency: 2}, func(context.Context, *queue.Received[string]) error { return Snooze(time.Minute) })
+		w := s.start(Options{Concurrency: 2}, func(context.Context, *Job[string]) error { return Snooze(time.Minute) })
 		s.pass(150 * time.Second)
 		w.wantStop()
 		want(t, "events", s.seen(eventAlone, EventSnoozed), []string{"alone a", "snoozed a", "snoozed a", "snoozed a"})

@@ -11,7 +11,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-func unknown(context.Context, *queue.Received[string]) error { return ErrUnknownKind }
+func unknown(context.Context, *Job[string]) error { return ErrUnknownKind }
 
 func TestUnknownKindPrecedence(t *testing.T) {
 	for _, c := range []struct {
@@ -31,7 +31,7 @@ func TestUnknownKindPrecedence(t *testing.T) {
 func TestUnknownKindDelay(t *testing.T) {
 	for attempt, most := range map[uint64]time.Duration{4: time.Second, 6: 4 * time.Second, 1000: 10 * time.Minute} {
 		d := queue.Delivery{Receipt: queue.Receipt{Attempt: attempt}, Failures: 2, Expiries: 1}
-		got := Try(t.Context(), unknown, "", TryOptions{Delivery: d, Options: Options{Retry: RetryPolicy{MaxFailures: 1}}})
+		got := try(t.Context(), unknown, "", d, Options{Retry: RetryPolicy{MaxFailures: 1}})
 		want(t, "result", []any{got.Action, got.DelayMin, got.DelayMax}, []any{ActionUnhandled, most / 2, most})
 	}
 }

@@ -45,7 +45,7 @@ func TestTwoCommitsForEachMessageOnDisk(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	err = worker.Run(ctx, q, func(_ context.Context, m *queue.Received[int]) error { return produce(m.Value + 1) }, worker.Options{
+	err = worker.Run(ctx, q, func(_ context.Context, m *worker.Job[int]) error { return produce(m.Value + 1) }, worker.Options{
 		Logger: slog.New(slog.DiscardHandler),
 		Observe: func(e worker.Event) {
 			if e.Kind == worker.EventAcked {
@@ -74,7 +74,7 @@ func TestStoreOnDiskClosed(t *testing.T) {
 	if _, err := q.Enqueue(t.Context(), 1, queue.EnqueueOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	err = worker.Run(t.Context(), q, func(context.Context, *queue.Received[int]) error { return store.Close() },
+	err = worker.Run(t.Context(), q, func(context.Context, *worker.Job[int]) error { return store.Close() },
 		worker.Options{Logger: slog.New(slog.DiscardHandler)})
 	var left *worker.UnsettledError
 	if !errors.Is(err, queue.ErrClosed) || !errors.As(err, &left) || len(left.Receipts) != 1 {

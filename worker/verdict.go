@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/attach"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -47,10 +46,10 @@ type verdict struct {
 
 // verdictFor converts a handler's result to a verdict. It calls methods of err,
 // which may panic.
-func verdictFor(ctx context.Context, err error, d *queue.Delivery, p RetryPolicy) verdict {
-	followUps := attach.Of(d).TakeFollowUps()
+func verdictFor(ctx context.Context, err error, d *queue.Delivery, attached *attachments, p RetryPolicy) verdict {
+	followUps := attached.takeFollowUps()
 	failures := d.Failures
-	result, invalid := attach.Of(d).Result()
+	result, invalid := attached.lastResult()
 	if invalid != nil && (err == nil || errors.Is(err, invalid)) {
 		err = Fail(cmp.Or(err, invalid)) // a retry would repeat the work for the same result
 	}

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"runtime"
@@ -36,76 +35,76 @@ var errFlaky = errors.New("no answer from the server")
 var handlerResults = []struct {
 	name   string
 	h      func() error
-	before uint64 // earlier failures
-	want   Result // except Err
+	before uint64     // earlier failures
+	want   Settlement // except Err
 	event  EventKind
 	cause  string // expected substring; empty: compare with want.Cause
 }{
-	{name: "nil", h: func() error { return nil }, want: Result{Action: ActionAck}, event: EventAcked},
+	{name: "nil", h: func() error { return nil }, want: Settlement{Action: ActionAck}, event: EventAcked},
 	{name: "any error", h: func() error { return errFlaky },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
 	{name: "a third failure", h: func() error { return errFlaky }, before: 2,
-		want: Result{Action: ActionRetry, DelayMax: 8 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 8 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
 	{name: "the last failure", h: func() error { return errFlaky }, before: 19,
-		want: Result{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
 	{name: "an error without a text", h: func() error { return emptyError{} },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "an error of type worker.emptyError with an empty message"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "an error of type worker.emptyError with an empty message"}, event: EventRetried},
 	{name: "a long error", h: func() error { return errors.New(strings.Repeat("ä", 600)) },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: strings.Repeat("ä", 512)}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: strings.Repeat("ä", 512)}, event: EventRetried},
 	{name: "RetryAfter", h: func() error { return RetryAfter(90*time.Second, errFlaky) },
-		want: Result{Action: ActionRetry, DelayMin: 90 * time.Second, DelayMax: 90 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMin: 90 * time.Second, DelayMax: 90 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
 	{name: "RetryAfter at the cap", h: func() error { return RetryAfter(90*time.Second, errFlaky) }, before: 19,
-		want: Result{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
 	{name: "RetryAfter a negative time, without a reason", h: func() error { return RetryAfter(-time.Second, nil) },
-		want: Result{Action: ActionRetry, Cause: "no reason given"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, Cause: "no reason given"}, event: EventRetried},
 	{name: "Snooze", h: func() error { return Snooze(time.Hour) },
-		want: Result{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
 	{name: "Snooze at the cap of failures", h: func() error { return Snooze(time.Hour) }, before: 19,
-		want: Result{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
 	{name: "Snooze beyond the maximum delay", h: func() error { return Snooze(1<<63 - 1) },
-		want: Result{Action: ActionSnooze, DelayMin: rules.MaxLease, DelayMax: rules.MaxLease, Cause: "snoozed for 876000h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: rules.MaxLease, DelayMax: rules.MaxLease, Cause: "snoozed for 876000h0m0s"}, event: EventSnoozed},
 	{name: "Fail", h: func() error { return Fail(errFlaky) },
-		want: Result{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
 	{name: "Fail without a reason", h: func() error { return Fail(nil) },
-		want: Result{Action: ActionFail, Cause: "no reason given"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Cause: "no reason given"}, event: EventFailed},
 	{name: "Discard", h: func() error { return Discard("too old") },
-		want: Result{Action: ActionDiscard, Cause: "discarded: too old"}, event: EventDiscarded},
+		want: Settlement{Action: ActionDiscard, Cause: "discarded: too old"}, event: EventDiscarded},
 	{name: "a wrapped directive", h: func() error { return fmt.Errorf("send: %w", Fail(errFlaky)) },
-		want: Result{Action: ActionFail, Cause: "send: no answer from the server"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Cause: "send: no answer from the server"}, event: EventFailed},
 	{name: "Snooze joined with an error", h: func() error { return errors.Join(errFlaky, Snooze(time.Minute)) },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
 	{name: "Discard joined with an error", h: func() error { return fmt.Errorf("send: %w", errors.Join(Discard("old"), errFlaky)) },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
 	{name: "Discard joined with nil", h: func() error { return errors.Join(nil, Discard("old")) },
-		want: Result{Action: ActionDiscard}, event: EventDiscarded, cause: "old"},
+		want: Settlement{Action: ActionDiscard}, event: EventDiscarded, cause: "old"},
 	{name: "Fail joined with others", h: func() error { return fmt.Errorf("%w, %w, %w", Discard("old"), errFlaky, Fail(nil)) },
-		want: Result{Action: ActionFail}, event: EventFailed, cause: "no answer"},
+		want: Settlement{Action: ActionFail}, event: EventFailed, cause: "no answer"},
 	{name: "nested directives", h: func() error { return RetryAfter(time.Second, Fail(errFlaky)) },
-		want: Result{Action: ActionRetry, DelayMin: time.Second, DelayMax: time.Second, Cause: "no answer from the server"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMin: time.Second, DelayMax: time.Second, Cause: "no answer from the server"}, event: EventRetried},
 	{name: "its context's error without being cancelled", h: func() error { return context.Canceled },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "context canceled"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "context canceled"}, event: EventRetried},
 	{name: "panic", h: func() error { panic("injected panic") },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: injected panic\nexample.com/holdfast/worker."},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: injected panic\nexample.com/holdfast/worker."},
 	{name: "panic at the cap", h: func() error { panic("injected panic") }, before: 19,
-		want: Result{Action: ActionFail, Panicked: true}, event: EventFailed, cause: "the handler panicked: injected panic\n"},
+		want: Settlement{Action: ActionFail, Panicked: true}, event: EventFailed, cause: "the handler panicked: injected panic\n"},
 	{name: "panic with nil", h: func() error { panic(nil) },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: panic called with nil argument"},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: panic called with nil argument"},
 	{name: "panic with a directive", h: func() error { panic(Discard("no")) },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: discarded: no"},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: discarded: no"},
 	{name: "panic with a long text", h: func() error { panic(strings.Repeat("ä", 5000)) },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "verdict_test.go:"},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "verdict_test.go:"},
 	{name: "Goexit", h: func() error { runtime.Goexit(); return nil },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler called runtime.Goexit\nexample.com/holdfast/worker."},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler called runtime.Goexit\nexample.com/holdfast/worker."},
 	{name: "an error that panics when it is read", h: func() error { return panickingError{} },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "nil pointer dereference"},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "nil pointer dereference"},
 }
 
-// Try and the real loop agree on every result.
+// RunAttempt and the real loop agree on every result.
 func TestHandlerResults(t *testing.T) {
 	for _, c := range handlerResults {
 		t.Run(c.name, func(t *testing.T) {
-			got := Try(t.Context(), func(context.Context, *queue.Received[string]) error { return c.h() }, "a",
-				TryOptions{Delivery: queue.Delivery{Failures: c.before}})
+			got := try(t.Context(), func(context.Context, *Job[string]) error { return c.h() }, "a",
+				queue.Delivery{Failures: c.before}, Options{})
 			tried := got
 			if c.cause != "" {
 				if !strings.Contains(got.Cause, c.cause) || len(got.Cause) > rules.MaxErrorBytes {
@@ -120,15 +119,16 @@ func TestHandlerResults(t *testing.T) {
 				}
 			}
 			got.Err = nil
-			want(t, "Try", got, c.want)
+			want(t, "settlement", got, c.want)
 
 			withFixture(t, func(s *fixture) { loopEquals(s, c.h, c.before, c.event, tried) })
 		})
 	}
 }
 
-// loopEquals runs a handler in a real worker and compares the outcome with Try's.
-func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried Result) {
+// loopEquals runs a handler in a real worker and compares the outcome with
+// that of RunAttempt.
+func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried Settlement) {
 	t := s.t
 	s.enqueue("a")
 	for range before {
@@ -139,7 +139,7 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 		must(s.store.Retry(t.Context(), b.Deliveries[0].Receipt, queue.RetryOptions{}))
 	}
 	calls := 0
-	w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
+	w := s.start(Options{}, func(_ context.Context, m *Job[string]) error {
 		if calls++; calls > 1 {
 			return Discard("seen")
 		}
@@ -187,72 +187,10 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 	want(t, "last error kept", text, tried.Cause)
 }
 
-func TestTryPassesTheValueThroughItsPayload(t *testing.T) {
-	type value struct {
-		N      int
-		hidden string
-	}
-	var got value
-	d := queue.Delivery{Key: "chat-42", Fence: 7, Receipt: queue.Receipt{ID: "a", Attempt: 3}}
-	r := Try(t.Context(), func(_ context.Context, m *queue.Received[value]) error {
-		got = m.Value
-		want(t, "delivery", fmt.Sprint(m.Key, m.Fence, m.Receipt.ID, m.Attempt(), string(m.Payload)), `chat-427a3{"N":1}`)
-		return nil
-	}, value{1, "x"}, TryOptions{Delivery: d})
-	want(t, "result", r, Result{Action: ActionAck})
-	want(t, "value", got, value{1, ""})
-}
+func TestInterruptedAttempts(t *testing.T) { synctest.Test(t, interruptedAttempts) }
 
-// Try fills in a delivery that is consistent with the given failures and expiries.
-func TestTryDeliveryDefaults(t *testing.T) {
-	before := time.Now()
-	for _, c := range []struct {
-		name           string
-		d              queue.Delivery
-		receipt        string
-		attempt, fence uint64
-	}{
-		{"defaults", queue.Delivery{}, "try:try:try:try:1", 1, 1},
-		{"after failures and expiries", queue.Delivery{Failures: 2, Expiries: 1}, "try:try:try:try:4", 4, 4},
-		{"partly specified", queue.Delivery{Fence: 9, Receipt: queue.Receipt{Queue: "mail", ID: "a", Attempt: 3}}, "try:mail:a:try:3", 3, 9},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			Try(t.Context(), func(_ context.Context, m *queue.Received[string]) error {
-				want(t, "receipt", m.Receipt.String(), c.receipt)
-				if r, err := queue.ParseReceipt(m.Receipt.String()); err != nil || r != m.Receipt {
-					t.Errorf("ParseReceipt: %v, %v", r, err)
-				}
-				want(t, "attempt and fence", [2]uint64{m.Attempt(), m.Fence}, [2]uint64{c.attempt, c.fence})
-				if lease := m.Deadline.Sub(before); lease < queue.DefaultLease || m.EnqueuedAt.IsZero() || m.EnqueuedAt.After(m.Deadline) {
-					t.Errorf("lease %s, enqueued at %s", lease, m.EnqueuedAt)
-				}
-				return nil
-			}, "a", TryOptions{Delivery: c.d})
-		})
-	}
-}
-
-func TestTryRefusals(t *testing.T) {
-	never := func(context.Context, *queue.Received[json.RawMessage]) error { panic("called") }
-	for _, c := range []struct {
-		name string
-		got  Result
-	}{
-		{"no handler", Try(t.Context(), nil, 1, TryOptions{})},
-		{"a negative timeout", Try(t.Context(), never, nil, TryOptions{Options: Options{Timeout: -1}})},
-		{"an inconsistent retry policy", Try(t.Context(), never, nil, TryOptions{Options: Options{Retry: RetryPolicy{Base: time.Minute, Max: time.Second}}})},
-		{"a value that does not encode", Try(t.Context(), func(context.Context, *queue.Received[any]) error { panic("called") }, any(func() {}), TryOptions{})},
-	} {
-		if c.got.Action != ActionFail || !errors.Is(c.got.Err, queue.ErrInvalid) || c.got.Cause == "" || c.got.Panicked {
-			t.Errorf("%s: got %+v, want a failure that is ErrInvalid", c.name, c.got)
-		}
-	}
-}
-
-func TestTryContexts(t *testing.T) { synctest.Test(t, tryContexts) }
-
-func tryContexts(t *testing.T) {
-	wait := func(ctx context.Context, _ *queue.Received[string]) error {
+func interruptedAttempts(t *testing.T) {
+	wait := func(ctx context.Context, _ *Job[string]) error {
 		<-ctx.Done()
 		return fmt.Errorf("send: %w", ctx.Err())
 	}
@@ -264,21 +202,21 @@ func tryContexts(t *testing.T) {
 		name string
 		ctx  context.Context
 		h    Handler[string]
-		want Result
+		want Settlement
 	}{
-		{"drained", drained, wait, Result{Action: ActionRelease, Cause: "send: context canceled"}},
-		{"drained, inside of a Fail", drained, func(ctx context.Context, m *queue.Received[string]) error { return Fail(wait(ctx, m)) },
-			Result{Action: ActionRelease, Cause: "send: context canceled"}},
-		{"drained, the cause returned", drained, func(ctx context.Context, m *queue.Received[string]) error { return context.Cause(ctx) },
-			Result{Action: ActionRelease, Cause: "the worker is shutting down"}},
-		{"drained, another error", drained, func(context.Context, *queue.Received[string]) error { return errFlaky },
-			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}},
-		{"drained, but finished", drained, succeed, Result{Action: ActionAck}},
-		{"cancelled by the caller", gone, wait, Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "send: context canceled"}},
+		{"drained", drained, wait, Settlement{Action: ActionRelease, Cause: "send: context canceled"}},
+		{"drained, inside of a Fail", drained, func(ctx context.Context, m *Job[string]) error { return Fail(wait(ctx, m)) },
+			Settlement{Action: ActionRelease, Cause: "send: context canceled"}},
+		{"drained, the cause returned", drained, func(ctx context.Context, m *Job[string]) error { return context.Cause(ctx) },
+			Settlement{Action: ActionRelease, Cause: "the worker is shutting down"}},
+		{"drained, another error", drained, func(context.Context, *Job[string]) error { return errFlaky },
+			Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}},
+		{"drained, but finished", drained, succeed, Settlement{Action: ActionAck}},
+		{"cancelled by the caller", gone, wait, Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "send: context canceled"}},
 		{"time limit", t.Context(), wait,
-			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "the handler timed out: send: context deadline exceeded"}},
+			Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "the handler timed out: send: context deadline exceeded"}},
 	} {
-		got := Try(c.ctx, c.h, "a", TryOptions{Options: Options{Timeout: time.Millisecond}})
+		got := try(c.ctx, c.h, "a", queue.Delivery{}, Options{Timeout: time.Millisecond})
 		got.Err = nil
 		want(t, c.name, got, c.want)
 	}

@@ -64,7 +64,7 @@ func (w *worker) work() bool {
 
 // open returns the sources that may have messages, split by whether their last
 // claim failed.
-func (w *worker) open(ready []*job) (open, failing []*source) {
+func (w *worker) open(ready []*claim) (open, failing []*source) {
 	if w.phase != running || w.isolating(ready) {
 		return nil, nil
 	}
@@ -83,7 +83,7 @@ func (w *worker) open(ready []*job) (open, failing []*source) {
 }
 
 // shares divides the free slots among the sources.
-func (w *worker) shares(open []*source, ready []*job, free int) []share {
+func (w *worker) shares(open []*source, ready []*claim, free int) []share {
 	switch {
 	case free <= 0 || len(open) == 0:
 		return nil
@@ -133,7 +133,7 @@ func (w *worker) weightedShares(free int, open []*source) []share {
 }
 
 // settles counts the ready jobs of a source.
-func settles(ready []*job, s *source) (n int) {
+func settles(ready []*claim, s *source) (n int) {
 	for _, m := range ready {
 		if m.source == s {
 			n++
@@ -157,7 +157,7 @@ func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	}
 	suspects := false
 	for _, d := range c.Deliveries {
-		m := &job{source: s.source, d: d, claimed: began, leased: w.leasedSince(began)}
+		m := &claim{source: s.source, d: d, claimed: began, leased: w.leasedSince(began)}
 		w.jobs = append(w.jobs, m)
 		w.emit(eventFor(EventClaimed, m), "")
 		m.suspect = w.isSuspect(m)

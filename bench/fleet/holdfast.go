@@ -45,7 +45,7 @@ func (c config) work(ctx context.Context, url string) error {
 		return err
 	}
 	defer store.Close()
-	return worker.Run(ctx, queue.New[any](store, queueName), func(context.Context, *queue.Received[any]) error {
+	return worker.Run(ctx, queue.New[any](store, queueName), func(context.Context, *worker.Job[any]) error {
 		time.Sleep(c.handler)
 		return nil
 	}, worker.Options{Logger: slog.New(slog.DiscardHandler)})

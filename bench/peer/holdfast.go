@@ -124,7 +124,7 @@ func (q *holdfastQueue) Listen(ctx context.Context, concurrency int, handle func
 
 // startWorker runs package worker until stop is called.
 func startWorker(ctx context.Context, s queue.Store, concurrency int, handle func([]byte)) (stop func() error) {
-	handler := func(_ context.Context, m *queue.Received[json.RawMessage]) error {
+	handler := func(_ context.Context, m *worker.Job[json.RawMessage]) error {
 		handle(m.Payload)
 		return nil
 	}

@@ -74,7 +74,7 @@ func (f *fleet) work(handler func(context.Context), queues ...string) *atomic.In
 	f.each(func(ctx context.Context, _ int, s *Store) {
 		p := worker.NewPool(s, worker.Options{ReapEvery: time.Hour, Drain: -1, Logger: slog.New(slog.DiscardHandler)})
 		for _, name := range queues {
-			worker.Add(p, queue.New[any](s, name), func(ctx context.Context, _ *queue.Received[any]) error {
+			worker.Add(p, queue.New[any](s, name), func(ctx context.Context, _ *worker.Job[any]) error {
 				started.Add(1)
 				handler(ctx)
 				return nil

@@ -87,8 +87,8 @@ func (b *bot) receive(ctx context.Context) error {
 	return err
 }
 
-func (b *bot) reply(ctx context.Context, m *queue.Received[Update]) error {
-	u := m.Value
+func (b *bot) reply(ctx context.Context, job *worker.Job[Update]) error {
+	u := job.Value
 	body, err := json.Marshal(map[string]any{"chat": u.Chat, "text": "You said: " + u.Text})
 	if err != nil {
 		return err

@@ -120,7 +120,7 @@ func TestRetryAfter(t *testing.T) {
 		w.Header().Set("Retry-After", "90")
 		w.WriteHeader(http.StatusTooManyRequests)
 	})}
-	if got, want := b.reply(t.Context(), &queue.Received[Update]{}), worker.Snooze(90*time.Second); got != want {
+	if got, want := b.reply(t.Context(), &worker.Job[Update]{}), worker.Snooze(90*time.Second); got != want {
 		t.Errorf("reply = %v, want %v", got, want)
 	}
 }

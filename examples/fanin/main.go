@@ -98,20 +98,20 @@ func enqueue(ctx context.Context, store queue.Store) (queue.Ref, error) {
 }
 
 // count handles one child. Its result is committed with the ack.
-func count(_ context.Context, m *queue.Received[Range]) error {
+func count(_ context.Context, job *worker.Job[Range]) error {
 	primes := 0
-	for n := m.Value.From; n < m.Value.To; n++ {
+	for n := job.Value.From; n < job.Value.To; n++ {
 		if isPrime(n) {
 			primes++
 		}
 	}
-	log.Printf("%d primes from %d to %d", primes, m.Value.From, m.Value.To)
-	return m.SetResult(primes)
+	log.Printf("%d primes from %d to %d", primes, job.Value.From, job.Value.To)
+	return job.SetResult(primes)
 }
 
 // sum handles the parent, which runs after all its children have completed.
-func sum(ctx context.Context, m *queue.Received[struct{}]) error {
-	children, err := m.ChildOutcomes(ctx)
+func sum(ctx context.Context, job *worker.Job[struct{}]) error {
+	children, err := job.ChildOutcomes(ctx)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func sum(ctx context.Context, m *queue.Received[struct{}]) error {
 		}
 		total += primes
 	}
-	return m.SetResult(total)
+	return job.SetResult(total)
 }
 
 func isPrime(n int) bool {

@@ -23,9 +23,9 @@ import (
 
 type Mail struct{ To string }
 
-func send(ctx context.Context, m *queue.Received[Mail]) error {
+func send(ctx context.Context, job *worker.Job[Mail]) error {
 	time.Sleep(time.Second) // the real work goes here
-	log.Println("sent mail to", m.Value.To)
+	log.Println("sent mail to", job.Value.To)
 	return nil // nil acks the message; an error retries it with back-off
 }
 

@@ -150,13 +150,13 @@ func (s *Sender) Work(ctx context.Context) error {
 	return worker.Run(ctx, s.events, s.deliver, worker.Options{Concurrency: 20, Timeout: 15 * time.Second, CollectEvery: time.Hour})
 }
 
-func (s *Sender) deliver(ctx context.Context, m *queue.Received[json.RawMessage]) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.endpoints[m.Group], bytes.NewReader(m.Value))
+func (s *Sender) deliver(ctx context.Context, job *worker.Job[json.RawMessage]) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.endpoints[job.Group], bytes.NewReader(job.Value))
 	if err != nil {
 		return worker.Fail(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("Webhook-Id", m.Receipt.ID) // lets the receiver recognize a repeated delivery
+	req.Header.Set("Webhook-Id", job.ID) // lets the receiver recognize a repeated delivery
 	resp, err := s.client.Do(req)
 	if err != nil {
 		return err

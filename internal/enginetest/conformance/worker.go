@@ -22,7 +22,7 @@ import (
 // workerQueue is a queue whose waiters every engine's Advance wakes.
 const workerQueue = "mail"
 
-type received = queue.Received[json.RawMessage]
+type received = worker.Job[json.RawMessage]
 
 // RunWorker runs the suite. open returns an empty store, as for Run.
 func RunWorker(t *testing.T, open func(*testing.T) Engine) {

@@ -85,7 +85,7 @@ func (s *sim) jobOf(ref queue.Ref, data []byte) *job {
 }
 
 func (s *sim) handler(p *process) worker.Handler[json.RawMessage] {
-	return func(ctx context.Context, m *queue.Received[json.RawMessage]) (err error) {
+	return func(ctx context.Context, m *worker.Job[json.RawMessage]) (err error) {
 		if !p.proceed() {
 			return queue.ErrClosed
 		}
@@ -94,7 +94,7 @@ func (s *sim) handler(p *process) worker.Handler[json.RawMessage] {
 	}
 }
 
-func (s *sim) attempt(ctx context.Context, p *process, m *queue.Received[json.RawMessage]) error {
+func (s *sim) attempt(ctx context.Context, p *process, m *worker.Job[json.RawMessage]) error {
 	j := s.jobOf(m.Receipt.Ref(), m.Payload)
 	s.started(j)
 	p.running++

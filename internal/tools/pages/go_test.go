@@ -26,6 +26,7 @@ var importable = strings.Fields(`
 	example.com/holdfast/engine/memory example.com/holdfast/engine/redis
 	example.com/holdfast/engine/sqlite example.com/holdfast/engine/storeurl
 	example.com/holdfast/v2 example.com/holdfast/worker example.com/holdfast/web
+	example.com/holdfast/worker/workertest
 	example.com/holdfast/termux example.com/holdfast/web/prom github.com/prometheus/client_golang/prometheus`)
 
 func (b block) isProgram() bool {

@@ -64,7 +64,7 @@ func runClient(args []string) error {
 			}
 		})
 	}
-	handler := func(context.Context, *queue.Received[string]) error {
+	handler := func(context.Context, *worker.Job[string]) error {
 		r.emit(event{Kind: handled})
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
+	"example.com/holdfast/worker/workertest"
 )
 
 func TestResultsAndFlows(t *testing.T) {
@@ -34,7 +35,7 @@ func TestResultsAndFlows(t *testing.T) {
 }
 
 func TestFollowUpThroughMiddleware(t *testing.T) {
-	got := worker.Try(t.Context(), signUp(queue.New[Mail](nil, "mail")), "ann", worker.TryOptions{Options: worker.Options{Middleware: []worker.Middleware{logTenant}}})
+	got := workertest.Try(t.Context(), signUp(queue.New[Mail](nil, "mail")), "ann", workertest.TryOptions{Options: worker.Options{Middleware: []worker.Middleware{logTenant}}})
 	if got.Action != worker.ActionAck || len(got.Changes) != 1 {
 		t.Errorf("got %+v, want an ack with one follow-up", got)
 	}

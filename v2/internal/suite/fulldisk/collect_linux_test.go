@@ -35,7 +35,7 @@ func TestWorkerCollectsUnderPressure(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		running.Go(func() {
-			handle := func(context.Context, *queue.Received[string]) error { return nil }
+			handle := func(context.Context, *worker.Job[string]) error { return nil }
 			if err := worker.Run(ctx, queue.New[string](consumer, "mail"), handle, worker.Options{CollectEvery: time.Hour}); err != nil {
 				t.Error(err)
 				cancel()

@@ -98,7 +98,7 @@ func chaosWorker(args []string) error {
 		defer mu.Unlock()
 		return rng.IntN(n)
 	}
-	handler := func(ctx context.Context, m *queue.Received[string]) error {
+	handler := func(ctx context.Context, m *worker.Job[string]) error {
 		for range draw(10) { // simulate work
 			if _, err := s.Status(ctx, queue.StatusOptions{}); err != nil {
 				return err

@@ -43,7 +43,7 @@ func killableWorker(args []string) error {
 	defer s.Close()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	return worker.Run(ctx, queue.New[string](s, "mail"), func(_ context.Context, m *queue.Received[string]) error {
+	return worker.Run(ctx, queue.New[string](s, "mail"), func(_ context.Context, m *worker.Job[string]) error {
 		if args[2] == "hold" {
 			fmt.Println("held", m.Receipt.ID)
 			select {}

@@ -131,7 +131,7 @@ func (w *demoWorker) upload(ctx context.Context, sess *session.Session) error {
 		}
 		return hashOf(fmt.Append(nil, chunk)), nil
 	}
-	handle := func(ctx context.Context, m *queue.Received[int]) error {
+	handle := func(ctx context.Context, m *worker.Job[int]) error {
 		for chunk := 1; chunk <= m.Value; chunk++ {
 			_, err := worker.Step(ctx, fmt.Sprint("chunk-", chunk), func(ctx context.Context) (string, error) { return send(ctx, chunk) })
 			if err != nil {

@@ -61,7 +61,7 @@ type command struct {
 	active  sync.Map // message ID → channel closed when its tree has ended
 }
 
-func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+func (c *command) handle(ctx context.Context, m *worker.Job[json.RawMessage]) error {
 	if len(c.kinds) > 0 && !slices.Contains(c.kinds, m.Kind) {
 		return clierr.Wrapf(worker.ErrUnknownKind, "--kind does not list %q", m.Kind)
 	}
