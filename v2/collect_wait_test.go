@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/internal/autocollect"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
@@ -19,6 +18,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/notify"
 	"example.com/holdfast/v2/internal/storetest"
+	"example.com/holdfast/worker"
 )
 
 // countingCollector counts the collections and reports of the collection loop.
@@ -38,9 +38,7 @@ func withCollectLoop(t *testing.T, play func(*testing.T, *wakeFixture, *counting
 	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		sc.disk.SetFree(31 << 20)
 		c := &countingCollector{Store: sc.Store}
-		stop := autocollect.Start(t.Context(), c, autocollect.Options{
-			Every: 100 * time.Hour, Report: func(int64, error) { c.reports.Add(1) },
-		})
+		stop := worker.StartCollector(t.Context(), c, 100*time.Hour, func(int64, error) { c.reports.Add(1) })
 		defer stop()
 		synctest.Wait()
 		play(t, sc, c)

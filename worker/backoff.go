@@ -68,9 +68,9 @@ type callBackoff struct {
 
 // fail records a failure and returns the pause before the next try. Jitter
 // keeps workers that failed together from retrying together.
-func (p *callBackoff) fail(now time.Time, s hooks) time.Duration {
+func (p *callBackoff) fail(now time.Time, random randomFunc) time.Duration {
 	pause := rules.Doubled(firstPause, longestPause, uint64(p.failures))
-	pause -= s.draw(pause / 2)
+	pause -= random(pause / 2)
 	p.failures++
 	p.after = now.Add(pause)
 	return pause

@@ -26,11 +26,11 @@ func TestLongestDelay(t *testing.T) {
 
 // The delay is uniform over its inclusive range.
 func TestFullJitter(t *testing.T) {
-	s := hooks{}.checked()
+	random := must(Options{}.checked()).Random
 	v := verdict{least: 0, most: 3}
 	seen := map[time.Duration]int{}
 	for range 4000 {
-		seen[v.delay(s)]++
+		seen[v.delay(random)]++
 	}
 	for d := range time.Duration(4) {
 		if n := seen[d]; n < 700 || n > 1300 {
@@ -45,7 +45,7 @@ func TestFullJitter(t *testing.T) {
 func TestCallBackoff(t *testing.T) {
 	var p callBackoff
 	now := time.Unix(0, 0)
-	most := hooks{draw: func(time.Duration) time.Duration { return 0 }}
+	most := func(time.Duration) time.Duration { return 0 }
 	var got []time.Duration
 	for range 11 {
 		pause := p.fail(now, most)
@@ -56,7 +56,7 @@ func TestCallBackoff(t *testing.T) {
 	}
 	ms := time.Millisecond
 	want(t, "longest pauses", got, []time.Duration{100 * ms, 200 * ms, 400 * ms, 800 * ms, 1600 * ms, 3200 * ms, 6400 * ms, 12800 * ms, 25600 * ms, 30000 * ms, 30000 * ms})
-	least := hooks{draw: func(most time.Duration) time.Duration { return most }}
+	least := func(most time.Duration) time.Duration { return most }
 	p.reset()
 	if got := p.fail(now, least); got != 50*ms {
 		t.Errorf("shortest pause: got %s, want half of 100ms", got)

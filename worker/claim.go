@@ -112,7 +112,7 @@ func (w *worker) finish(m *claim, v verdict) {
 		return
 	}
 	m.running = false
-	m.settleAs(v, w.o.hooks)
+	m.settleAs(v, w.o.Random)
 	for _, other := range w.jobs {
 		if other.held {
 			w.releaseIfPaused(other)
@@ -121,9 +121,9 @@ func (w *worker) finish(m *claim, v verdict) {
 }
 
 // settleAs sets the verdict for the next commit.
-func (m *claim) settleAs(v verdict, s hooks) {
+func (m *claim) settleAs(v verdict, random randomFunc) {
 	m.verdict = v
-	m.delay = v.delay(s)
+	m.delay = v.delay(random)
 	m.held = false
 	m.separate = false
 }

@@ -1,21 +1,13 @@
 package worker
 
-import (
-	"context"
-
-	"example.com/holdfast/internal/autocollect"
-)
+import "context"
 
 // collecting starts collection in its own goroutine, so that renewals never wait
 // for it. Collection ends when the drain begins. The returned function stops
 // the worker and waits for that goroutine.
 func (w *worker) collecting() (end func()) {
-	if w.o.CollectEvery == 0 {
-		return w.stop
-	}
-	stop := autocollect.Start(w.claimCtx, w.store, autocollect.Options{
-		Every: w.o.CollectEvery, Report: w.logCollection, Draw: w.o.hooks.draw,
-	})
+	c := &collector{store: w.store, every: w.o.CollectEvery, report: w.logCollection, random: w.o.Random}
+	stop := c.start(w.claimCtx)
 	return func() {
 		w.stop()
 		stop()

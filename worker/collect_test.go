@@ -14,7 +14,7 @@ func TestCollects(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("long")
 		handled, collected := make(chan struct{}), make(chan struct{})
-		store := &collector{s.tap, func(ctx context.Context) error {
+		store := &collectingStore{s.tap, func(ctx context.Context) error {
 			s.note("begin")
 			select {
 			case <-collected:
@@ -52,9 +52,9 @@ func TestCollects(t *testing.T) {
 	})
 }
 
-type collector struct {
+type collectingStore struct {
 	queue.Store
 	collect func(context.Context) error
 }
 
-func (c *collector) CollectGarbage(ctx context.Context) (int64, error) { return 0, c.collect(ctx) }
+func (c *collectingStore) CollectGarbage(ctx context.Context) (int64, error) { return 0, c.collect(ctx) }

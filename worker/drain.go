@@ -114,7 +114,7 @@ func (w *worker) abandon(m *claim) {
 
 // release queues an immediate release, which does not count as a failure.
 func (w *worker) release(m *claim, why error) {
-	m.settleAs(verdict{action: ActionRelease, err: why, cause: why.Error()}, w.o.hooks)
+	m.settleAs(verdict{action: ActionRelease, err: why, cause: why.Error()}, w.o.Random)
 }
 
 // finished reports whether Run can return.

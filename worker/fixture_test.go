@@ -46,20 +46,21 @@ func withFixture(t *testing.T, f func(s *fixture)) {
 	})
 }
 
-// options installs the test hooks.
+// options sets the clock and the random source of the fixture.
 func (s *fixture) options(o Options) Options {
 	o.Logger = slog.New(slog.DiscardHandler)
 	if o.Observe == nil {
 		o.Observe = s.observe
 	}
-	o.hooks = hooks{
-		wall: func(now time.Time) time.Time { s.turns.Add(1); return now.Add(time.Duration(s.skew.Load())) },
-		draw: func(most time.Duration) time.Duration {
-			if most == o.ReapEvery/5 || most == rules.DefaultReapEvery/5 {
-				return most / 2
-			}
-			return most
-		},
+	o.Now = func() time.Time {
+		s.turns.Add(1)
+		return s.wall()
+	}
+	o.Random = func(most time.Duration) time.Duration {
+		if most == o.ReapEvery/5 || most == rules.DefaultReapEvery/5 {
+			return most / 2
+		}
+		return most
 	}
 	return o
 }

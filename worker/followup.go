@@ -58,7 +58,7 @@ func (w *worker) full(m *claim, err error) {
 		v.least = 0
 		v.most = 0
 	}
-	m.settleAs(v, w.o.hooks)
+	m.settleAs(v, w.o.Random)
 }
 
 // refuseFollowUp handles the refusal of m's follow-up at index.
@@ -81,5 +81,5 @@ func (w *worker) failAttempt(m *claim, err error) {
 	if a := directiveIn(err); a != nil {
 		v = a.verdict(v)
 	}
-	m.settleAs(v.capped(m.d.Failures), w.o.hooks)
+	m.settleAs(v.capped(m.d.Failures), w.o.Random)
 }

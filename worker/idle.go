@@ -136,7 +136,7 @@ func (w *worker) snoozeAgain(m *claim) bool {
 		return false
 	}
 	delay := bounded(time.Second + w.now.Sub(w.untilIdle.began))
-	m.settleAs(snooze{delay}.verdict(verdict{}), w.o.hooks)
+	m.settleAs(snooze{delay}.verdict(verdict{}), w.o.Random)
 	return true
 }
 

@@ -242,7 +242,7 @@ func (w *worker) saveCheckpoint(ctx context.Context, m *claim, r queue.Receipt, 
 		if tries == 0 || errors.Is(err, queue.ErrLost) || w.fatal(err) {
 			return err
 		}
-		pause := backoff.fail(time.Now(), w.o.hooks)
+		pause := backoff.fail(time.Now(), w.o.Random)
 		if errors.Is(err, queue.ErrUnavailable) {
 			pause = min(pause, outagePause)
 		}

@@ -15,7 +15,7 @@ const maxDelays = 3
 // the timer fired very late, the process was stopped.
 func (w *worker) tick() {
 	now := time.Now()
-	seen := w.o.hooks.wall(now).Round(0) // without the monotonic clock
+	seen := w.wall(now)
 	drift := seen.Sub(w.seen) - now.Sub(w.now)
 	var late time.Duration
 	if !w.wake.IsZero() {
@@ -29,6 +29,14 @@ func (w *worker) tick() {
 	case late >= w.lease/3:
 		w.postponeReap(late)
 	}
+}
+
+// wall returns the wall clock at the moment now, without a monotonic reading.
+func (w *worker) wall(now time.Time) time.Time {
+	if w.o.Now != nil {
+		now = w.o.Now()
+	}
+	return now.Round(0)
 }
 
 func (w *worker) maxDrift() time.Duration { return min(maxDrift, w.lease/3) }

@@ -93,7 +93,7 @@ func (w *worker) run(ctx context.Context) error {
 	defer w.kill()
 	defer w.collecting()()
 	w.now = time.Now()
-	w.seen = w.o.hooks.wall(w.now).Round(0)
+	w.seen = w.wall(w.now)
 	w.reapAt = w.now
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -229,12 +229,12 @@ func (w *worker) beginWait(call func() (apply func())) {
 // fatal or has occurred too often. Callers filter out cancellations by
 // shutdown.
 func (w *worker) failed(op string, p *callBackoff, err error) {
-	pause := p.fail(w.now, w.o.hooks)
+	pause := p.fail(w.now, w.o.Random)
 	if temporary(err) {
 		p.uncounted++
 	}
 	if errors.Is(err, queue.ErrUnavailable) {
-		pause = min(pause, outagePause-w.o.hooks.draw(outagePause/2))
+		pause = min(pause, outagePause-w.o.Random(outagePause/2))
 		p.after = w.now.Add(pause)
 		w.postponeForOutage()
 	}

@@ -93,24 +93,21 @@ type Options struct {
 	// recovered and logged. It may be nil.
 	Observe func(Event)
 
-	hooks hooks
+	// Now reads the wall clock, which the worker uses only to notice that the time
+	// was set or the machine suspended. Set it to simulate that in a test.
+	// Nil: time.Now.
+	Now func() time.Time
+
+	// Random returns a duration from 0 to most, inclusive, for jitter and for the
+	// choice between weighted queues. Set it to make a test repeatable. It must be
+	// safe for concurrent use. Nil: a uniform value from math/rand/v2.
+	Random func(most time.Duration) time.Duration
 }
 
-// hooks lets tests replace the wall clock and the random source.
-type hooks struct {
-	wall func(now time.Time) time.Time          // nil: returns now
-	draw func(most time.Duration) time.Duration // uniform in [0, most]; nil: math/rand/v2
-}
+// A randomFunc is the type of Options.Random.
+type randomFunc = func(most time.Duration) time.Duration
 
-func (s hooks) checked() hooks {
-	if s.wall == nil {
-		s.wall = func(now time.Time) time.Time { return now }
-	}
-	if s.draw == nil {
-		s.draw = func(most time.Duration) time.Duration { return rand.N(most + 1) }
-	}
-	return s
-}
+func uniform(most time.Duration) time.Duration { return rand.N(most + 1) }
 
 // forQueue returns the options of one queue of a pool: those of the pool,
 // with the fields that own sets. It refuses a field that applies to the whole
@@ -167,7 +164,9 @@ func (o Options) checked() (Options, error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	o.hooks = o.hooks.checked()
+	if o.Random == nil {
+		o.Random = uniform
+	}
 	if err := atLeast("lease", &o.Lease, queue.DefaultLease, rules.MinLease); err != nil {
 		return o, err
 	}

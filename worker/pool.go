@@ -70,7 +70,6 @@ func (p *Pool) newWorker(ctx context.Context) (*worker, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	o.hooks = o.hooks.from(ctx)
 	if len(p.sources) == 0 {
 		return nil, fmt.Errorf("the pool has no queue; call Add: %w", queue.ErrInvalid)
 	}

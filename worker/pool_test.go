@@ -16,8 +16,9 @@ import (
 func (s *fixture) pool(o Options, names []string, weights ...int) *runningWorker {
 	p := s.options(Options{Concurrency: o.Concurrency})
 	o.Observe, o.Logger = p.Observe, p.Logger
-	if o.hooks.draw == nil {
-		o.hooks = p.hooks
+	o.Now = p.Now
+	if o.Random == nil {
+		o.Random = p.Random
 	}
 	pool := NewPool(s.tap, o)
 	for i, name := range names {
@@ -83,9 +84,7 @@ func TestWeightedPool(t *testing.T) {
 		}
 		o := Options{Concurrency: 4}
 		turn := 0
-		p := s.options(Options{})
-		o.hooks.wall = p.hooks.wall
-		o.hooks.draw = func(most time.Duration) time.Duration {
+		o.Random = func(most time.Duration) time.Duration {
 			if most != 3 { // weights 3 and 1
 				return most / 2
 			}

@@ -108,7 +108,7 @@ func (w *worker) nextReap() {
 	}
 	spread := w.o.ReapEvery / 10
 	// Keep a postponement from during the call.
-	if next := w.now.Add(w.o.ReapEvery - spread + w.o.hooks.draw(2*spread)); next.After(w.reapAt) {
+	if next := w.now.Add(w.o.ReapEvery - spread + w.o.Random(2*spread)); next.After(w.reapAt) {
 		w.reapAt = next
 	}
 }

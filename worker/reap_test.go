@@ -98,7 +98,7 @@ func TestReapingIsJittered(t *testing.T) {
 	}{{0, 13500 * time.Millisecond}, {1 << 62, 16500 * time.Millisecond}} {
 		withFixture(t, func(s *fixture) {
 			o := s.options(Options{})
-			o.hooks.draw = func(most time.Duration) time.Duration { return min(most, c.draw) }
+			o.Random = func(most time.Duration) time.Duration { return min(most, c.draw) }
 			var at []time.Duration
 			s.tap.before = func(call string) error {
 				if call == "reap mail" {

@@ -112,7 +112,7 @@ func (w *worker) retrySettling(m *claim, err error) {
 	e.Op = "settle"
 	e.Action = m.verdict.action
 	e.Err = err
-	e.Delay = p.fail(w.now, w.o.hooks)
+	e.Delay = p.fail(w.now, w.o.Random)
 	m.after = p.after
 	w.emit(e, "")
 }

@@ -39,6 +39,6 @@ func (unknownKind) verdict(v verdict) verdict {
 // delivered an unknown kind.
 func (w *worker) yield(s *source) {
 	if w.now.Before(s.yieldUntil) {
-		s.claimAt = w.now.Add(yieldFor + w.o.hooks.draw(yieldFor))
+		s.claimAt = w.now.Add(yieldFor + w.o.Random(yieldFor))
 	}
 }

@@ -156,9 +156,9 @@ func (v verdict) line() string {
 }
 
 // delay picks a random delay in the verdict's range.
-func (v verdict) delay(s hooks) time.Duration {
+func (v verdict) delay(random randomFunc) time.Duration {
 	if v.least == v.most {
 		return v.least
 	}
-	return v.least + s.draw(v.most-v.least)
+	return v.least + random(v.most-v.least)
 }

@@ -114,7 +114,7 @@ func (w *worker) weightedShares(free int, open []*source) []share {
 	n := make([]int, len(open))
 	for range free {
 		// The duration serves as a plain integer here.
-		at := int(w.o.hooks.draw(time.Duration(total - 1)))
+		at := int(w.o.Random(time.Duration(total - 1)))
 		for i, s := range open {
 			at -= s.weight()
 			if at < 0 {

@@ -2,7 +2,7 @@
 // must not rely on either unless both are available. It imports no other
 // package of this module.
 //
-// It also lets tests in other packages replace the clock, or the random source
-// of delays, in code that has no public option for it. The replacements travel
-// in the context that opens a SQLite or Redis store or runs a worker.
+// It also lets tests in other packages replace the clock of a store that has no
+// public option for it. The replacement travels in the context that opens a
+// SQLite or Redis store.
 package clock

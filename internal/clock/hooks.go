@@ -8,7 +8,6 @@ import (
 type (
 	clockKey     struct{}
 	bootClockKey struct{}
-	drawKey      struct{}
 )
 
 // WithWall returns a context that replaces the wall clock with now.
@@ -33,19 +32,4 @@ func ReaderFrom(ctx context.Context) func() Reading {
 		return read
 	}
 	return Read
-}
-
-// A JitterFunc returns a random duration from 0 to most. It must be safe for
-// concurrent use.
-type JitterFunc func(most time.Duration) time.Duration
-
-// WithJitter returns a context that replaces the random source with draw.
-func WithJitter(ctx context.Context, draw JitterFunc) context.Context {
-	return context.WithValue(ctx, drawKey{}, draw)
-}
-
-// JitterFrom returns the function given to WithJitter, or nil.
-func JitterFrom(ctx context.Context) JitterFunc {
-	draw, _ := ctx.Value(drawKey{}).(JitterFunc)
-	return draw
 }

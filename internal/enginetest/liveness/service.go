@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -60,8 +59,7 @@ func (s *sim) exited(p *process, terminated bool, err error) {
 }
 
 func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
-	ctx = clock.WithWall(ctx, s.clock.now)
-	ctx = clock.WithJitter(ctx, newDraw(newDice(s.seed, firstProcessStream+p.number)))
+	random := newRandom(newDice(s.seed, firstProcessStream+p.number))
 	store := &workerStore{p.handle.Store, s, p}
 	logger := slog.New(&logCounter{s, v, p})
 
@@ -79,7 +77,7 @@ func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
 	if len(v.queues) == 1 {
 		return worker.Run(ctx, queue.New[json.RawMessage](store, v.queues[0]), router.Dispatch, worker.Options{
 			Concurrency: v.concurrency, Lease: s.lease, Retry: s.retry,
-			ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger,
+			ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger, Now: s.clock.now, Random: random,
 		})
 	}
 	weight := 0
@@ -88,7 +86,7 @@ func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
 	}
 	g := worker.NewPool(store, worker.Options{
 		Concurrency: v.concurrency, Weight: weight,
-		ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger,
+		ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger, Now: s.clock.now, Random: random,
 	})
 	for _, name := range v.queues {
 		worker.Add(g, queue.New[json.RawMessage](store, name), router.Dispatch, worker.Options{Lease: s.lease, Retry: s.retry})
@@ -96,7 +94,7 @@ func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
 	return g.Run(ctx)
 }
 
-func newDraw(r dice) clock.JitterFunc {
+func newRandom(r dice) func(most time.Duration) time.Duration {
 	var mu sync.Mutex
 	return func(most time.Duration) time.Duration {
 		mu.Lock()

@@ -17,9 +17,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
 	"example.com/holdfast/cmd/holdfast/internal/server"
-	"example.com/holdfast/internal/autocollect"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/web"
+	"example.com/holdfast/worker"
 )
 
 // defaultListen is a loopback address.
@@ -151,16 +151,14 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 	}
 	announce(sess, at, f.tokenFile, link, loginCommand)
 	sess.Flush() // cli.Run reports write errors
-	if f.collectEvery > 0 {
-		stop := autocollect.Start(ctx, s, autocollect.Options{Every: f.collectEvery, Report: func(freed int64, err error) {
-			if err != nil {
-				sess.Note("collect", "could not free disk space: %v", err)
-			} else {
-				sess.Note("collect", "freed %d bytes of disk space", freed)
-			}
-		}})
-		defer stop()
-	}
+	stopCollector := worker.StartCollector(ctx, s, f.collectEvery, func(freed int64, err error) {
+		if err != nil {
+			sess.Note("collect", "could not free disk space: %v", err)
+		} else {
+			sess.Note("collect", "freed %d bytes of disk space", freed)
+		}
+	})
+	defer stopCollector()
 	return srv.Serve(ctx, at.all...)
 }
 
