@@ -37,14 +37,14 @@ func (a *average) add(took time.Duration) {
 
 // delayBatch reports whether to wait for more handlers before settling. If so,
 // it schedules a wake-up.
-func (w *worker) delayBatch() bool {
-	most := min(w.timings.commit.is/2, maxBatchDelay)
-	if w.phase != running || w.timings.handler.is > most {
+func (p *planner) delayBatch() bool {
+	most := min(p.timings.commit.is/2, maxBatchDelay)
+	if p.shutdown.phase != running || p.timings.handler.is > most {
 		return false
 	}
 	wait := false
-	for _, m := range w.jobs {
-		if m.running && m.lost == nil && !w.due(m.started.Add(most)) {
+	for _, m := range p.slots.claims {
+		if m.running && m.lost == nil && !p.clock.due(m.started.Add(most)) {
 			wait = true
 		}
 	}

@@ -12,69 +12,70 @@ import (
 // cancellation, and the least time between two WaitCancelled calls.
 const watchAfter = 250 * time.Millisecond
 
-// A cancelWatch is the state of the WaitCancelled calls.
+// A cancelWatch learns from the store that running messages were cancelled.
 type cancelWatch struct {
+	*env
+
 	stop    context.CancelFunc // ends the call in progress; nil: none
 	next    time.Time          // earliest start of the next call
 	backoff callBackoff
 }
 
-func (w *worker) needsWatch(m *claim) bool {
+func (c *cancelWatch) needs(m *claim) bool {
 	if !m.running && !m.held {
 		return false
 	}
 	if !m.renewable() || m.cancelling || m.leased.IsZero() {
 		return false
 	}
-	return w.due(m.started.Add(watchAfter))
+	return c.clock.due(m.started.Add(watchAfter))
 }
 
-// watchCancels keeps one WaitCancelled call running for the long handlers.
-func (w *worker) watchCancels() {
+// watch keeps one WaitCancelled call running for the long handlers.
+func (c *cancelWatch) watch() {
 	var needed, added bool
-	for _, m := range w.jobs {
-		if w.needsWatch(m) {
+	for _, m := range c.slots.claims {
+		if c.needs(m) {
 			needed = true
 			added = added || !m.watched
 		}
 	}
-	c := &w.cancels
-	if c.stop != nil && (!needed || added && w.due(c.next)) {
+	if c.stop != nil && (!needed || added && c.clock.due(c.next)) {
 		c.stop() // restarted when the call has returned
 	}
-	if c.stop != nil || !needed || !w.due(c.next) || !w.due(c.backoff.after) {
+	if c.stop != nil || !needed || !c.clock.due(c.next) || !c.clock.due(c.backoff.after) {
 		return
 	}
 	var receipts []queue.Receipt
-	for _, m := range w.jobs {
-		m.watched = w.needsWatch(m)
+	for _, m := range c.slots.claims {
+		m.watched = c.needs(m)
 		if m.watched {
 			receipts = append(receipts, m.d.Receipt)
 		}
 	}
-	ctx, stop := context.WithCancel(w.settleCtx)
+	ctx, stop := context.WithCancel(c.shutdown.settleCtx)
 	c.stop = stop
-	c.next = w.now.Add(watchAfter)
-	w.beginWait(func() func() {
+	c.next = c.clock.now.Add(watchAfter)
+	c.calls.beginWait(func() func() {
 		defer stop()
-		changed, err := w.store.WaitCancelled(ctx, receipts...)
+		changed, err := c.store.WaitCancelled(ctx, receipts...)
 		if ctx.Err() != nil {
 			err = nil
 		}
-		return func() { w.cancelsSeen(changed, err) }
+		return func() { c.seen(changed, err) }
 	})
 }
 
-// cancelsSeen forces a renewal, which tells a cancelled claim from a lost one.
-func (w *worker) cancelsSeen(changed []queue.Receipt, err error) {
-	w.cancels.stop = nil
+// seen forces a renewal, which tells a cancelled claim from a lost one.
+func (c *cancelWatch) seen(changed []queue.Receipt, err error) {
+	c.stop = nil
 	if err != nil {
-		w.failed("watch", &w.cancels.backoff, err)
+		c.failures.record("watch", &c.backoff, err)
 		return
 	}
-	w.cancels.backoff.reset()
-	for _, m := range w.jobs {
-		if w.needsWatch(m) && slices.Contains(changed, m.d.Receipt) {
+	c.backoff.reset()
+	for _, m := range c.slots.claims {
+		if c.needs(m) && slices.Contains(changed, m.d.Receipt) {
 			m.leased = time.Time{}
 		}
 	}

@@ -2,14 +2,15 @@ package worker
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"example.com/holdfast/queue"
 )
 
-// A claim is a claimed message that is not settled yet. It occupies one of the
-// Concurrency slots.
+// A claim is a message that the worker has claimed and not settled yet. It
+// occupies one of the Concurrency slots.
 type claim struct {
 	source *source
 	d      queue.Delivery
@@ -20,7 +21,7 @@ type claim struct {
 	abandoned bool // shutdown has stopped waiting for the handler
 
 	suspect bool // it has been reaped repeatedly
-	held    bool // it is a suspect whose handler waits for the other jobs
+	held    bool // it is a suspect whose handler waits for the other messages
 	alone   bool // its handler was started as a suspect
 
 	advanced atomic.Bool // a step of this attempt has been saved
@@ -50,76 +51,6 @@ type claim struct {
 	separate  bool          // it needs a commit to itself
 }
 
-// start runs the handler of a message that was just claimed.
-func (w *worker) start(m *claim) {
-	ctx, cancel := attemptContext(w.base, m.source.o.Timeout)
-	m.running = true
-	m.started = w.now
-	m.cancel = cancel
-	if m.source.o.Timeout > 0 {
-		m.cancelled = m.started.Add(m.source.o.Timeout)
-		m.cause = ErrTimeout
-	}
-	run := m.source.run
-	d := m.d
-	m.d.Payload = nil // the handler owns it now
-	m.d.Checkpoint = nil
-	startAttempt(ctx, &claimHost{w, m}, d, run, m.source.o.Retry, func(v verdict) {
-		cancel(nil)
-		w.results <- result{m, v} // never blocks: the buffer has one entry per slot
-	})
-}
-
-// A claimHost is the Host of a handler that the worker has started.
-type claimHost struct {
-	w *worker
-	m *claim
-}
-
-func (h *claimHost) SaveCheckpoint(ctx context.Context, checkpoint []byte) error {
-	return h.w.saveCheckpoint(ctx, h.m, h.m.d.Receipt, checkpoint)
-}
-
-func (h *claimHost) SetProgress(progress []byte) { h.w.setProgress(h.m, progress) }
-
-func (h *claimHost) ChildOutcomes(ctx context.Context) ([]queue.Outcome, error) {
-	return h.w.store.Children(ctx, h.m.d.Receipt.Ref())
-}
-
-// A result carries a handler's verdict to the loop.
-type result struct {
-	m *claim
-	v verdict
-}
-
-// finish records the result of a handler.
-func (w *worker) finish(m *claim, v verdict) {
-	m.elapsed = w.now.Sub(m.started)
-	w.timings.handled(m.elapsed)
-	if v.panicked {
-		e := eventFor(EventPanicked, m)
-		e.Err = v.err
-		e.Elapsed = m.elapsed
-		w.emit(e, v.cause)
-	}
-	w.survived(m, v)
-	w.noteSnooze(m, v)
-	if v.action == ActionUnhandled {
-		m.source.yieldUntil = w.now.Add(yieldPeriod)
-	}
-	if m.abandoned || m.lost != nil && !v.hasPause() {
-		w.drop(m, v)
-		return
-	}
-	m.running = false
-	m.settleAs(v, w.o.Random)
-	for _, other := range w.jobs {
-		if other.held {
-			w.releaseIfPaused(other)
-		}
-	}
-}
-
 // settleAs sets the verdict for the next commit.
 func (m *claim) settleAs(v verdict, random randomFunc) {
 	m.verdict = v
@@ -128,49 +59,67 @@ func (m *claim) settleAs(v verdict, random randomFunc) {
 	m.separate = false
 }
 
+// slots holds the claims that are not settled yet, at most one for each of the
+// Concurrency slots. Its methods end a claim in the ways that do not depend on
+// the handler's result.
+type slots struct {
+	clock  *clock
+	events *reporter
+	size   int
+	grace  time.Duration // Options.Grace
+	random randomFunc
+
+	claims []*claim // oldest first
+}
+
+func (s *slots) add(m *claim) { s.claims = append(s.claims, m) }
+
+// free returns the number of slots without a claim.
+func (s *slots) free() int { return s.size - len(s.claims) }
+
 // drop reports a result that came too late, and frees the slot.
-func (w *worker) drop(m *claim, v verdict) {
+func (s *slots) drop(m *claim, v verdict) {
 	e := eventFor(eventDropped, m)
 	e.Action = v.action
 	e.Elapsed = m.elapsed
 	e.Err = v.err
-	w.emit(e, v.line())
+	s.events.emit(e, v.line())
 	if !m.abandoned { // otherwise the release frees it
-		w.forget(m)
+		s.forget(m)
 	}
 }
 
 // lose reports a lost claim. A running handler keeps its slot until it returns,
 // and a pause is still committed.
-func (w *worker) lose(m *claim, err error) {
+func (s *slots) lose(m *claim, err error) {
 	e := eventFor(EventLost, m)
 	e.Action = m.verdict.action
 	e.Elapsed = m.elapsed
 	e.Err = err
-	w.emit(e, "")
+	s.events.emit(e, "")
 	m.lost = err
 	switch {
 	case m.running:
-		w.interrupt(m, err)
+		s.interrupt(m, err)
 	case !m.verdict.hasPause():
-		w.forget(m)
+		s.forget(m)
 	}
 }
 
 // interrupt cancels the context of a running handler.
-func (w *worker) interrupt(m *claim, cause error) {
+func (s *slots) interrupt(m *claim, cause error) {
 	m.cancel(cause)
-	if m.cancelled.IsZero() || m.cancelled.After(w.now) {
-		m.cancelled = w.now
+	if m.cancelled.IsZero() || m.cancelled.After(s.clock.now) {
+		m.cancelled = s.clock.now
 		m.cause = cause
 	}
 }
 
 // forget frees the slot of a message.
-func (w *worker) forget(m *claim) {
-	for i, other := range w.jobs {
+func (s *slots) forget(m *claim) {
+	for i, other := range s.claims {
 		if other == m {
-			w.jobs = append(w.jobs[:i], w.jobs[i+1:]...)
+			s.claims = append(s.claims[:i], s.claims[i+1:]...)
 			return
 		}
 	}
@@ -179,15 +128,56 @@ func (w *worker) forget(m *claim) {
 // reportStuck reports handlers that ignore cancellation, and stops renewing
 // their leases so that the messages can be reaped. They keep their slots:
 // goroutines cannot be killed, and replacing them could exhaust memory.
-func (w *worker) reportStuck() {
-	for _, m := range w.jobs {
-		if !m.running || m.stuck || m.cancelled.IsZero() || !w.due(m.cancelled.Add(w.o.Grace)) {
+func (s *slots) reportStuck() {
+	for _, m := range s.claims {
+		if !m.running || m.stuck || m.cancelled.IsZero() || !s.clock.due(m.cancelled.Add(s.grace)) {
 			continue
 		}
 		m.stuck = true
 		e := eventFor(EventStuck, m)
-		e.Elapsed = w.now.Sub(m.started)
+		e.Elapsed = s.clock.now.Sub(m.started)
 		e.Err = m.cause
-		w.emit(e, "")
+		s.events.emit(e, "")
 	}
+}
+
+// working counts the handlers that are running and not stuck.
+func (s *slots) working() int {
+	n := 0
+	for _, m := range s.claims {
+		if m.running && !m.stuck {
+			n++
+		}
+	}
+	return n
+}
+
+// abandon releases a message whose handler did not return in time.
+func (s *slots) abandon(m *claim) {
+	m.abandoned = true
+	if m.lost != nil {
+		s.forget(m)
+		return
+	}
+	m.running = false
+	m.elapsed = s.clock.now.Sub(m.started)
+	s.release(m, ErrDraining)
+}
+
+// release queues an immediate release, which does not count as a failure.
+func (s *slots) release(m *claim, why error) {
+	m.settleAs(verdict{action: ActionRelease, err: why, cause: why.Error()}, s.random)
+}
+
+// releaseIfPaused releases a message that has not started, if a handler has asked
+// for a pause that is not committed yet. The release repeats that pause, so that
+// the message cannot be claimed again before it, even if the first one is delayed.
+func (s *slots) releaseIfPaused(m *claim) bool {
+	at := slices.IndexFunc(s.claims, func(other *claim) bool { return other.verdict.pauses(m) })
+	if at < 0 {
+		return false
+	}
+	s.release(m, errPaused)
+	m.verdict.followUps = s.claims[at].verdict.followUps
+	return true
 }

@@ -57,4 +57,6 @@ type collectingStore struct {
 	collect func(context.Context) error
 }
 
-func (c *collectingStore) CollectGarbage(ctx context.Context) (int64, error) { return 0, c.collect(ctx) }
+func (c *collectingStore) CollectGarbage(ctx context.Context) (int64, error) {
+	return 0, c.collect(ctx)
+}

@@ -50,4 +50,11 @@
 //
 // A panic in a goroutine that a handler started cannot be recovered and ends
 // the program. Its messages are then reaped like those of any dead worker.
+//
+// # Reading the source
+//
+// job.go, handler.go and step.go are what a handler sees. attempt.go runs one,
+// and verdict.go turns its error into a settlement. worker.go lists the parts of
+// the loop, each of which has its own file. loop.go is the loop itself, and
+// work.go follows a batch from its claims to its settlements.
 package worker

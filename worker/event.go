@@ -1,11 +1,8 @@
 package worker
 
 import (
-	"cmp"
 	"log/slog"
 	"time"
-
-	"example.com/holdfast/queue"
 )
 
 // EventKind is the type of an [Event]. Besides the constants there are kinds for
@@ -109,32 +106,6 @@ var logMessages = map[EventKind]string{
 	eventStoreAnswered: "the slow store call has returned",
 }
 
-// emit logs an event and passes it to the observer. It recovers from a panic in
-// either.
-func (w *worker) emit(e Event, cause string) {
-	w.guard("log", func() {
-		level := e.level()
-		if w.repeats.repeated(e, w.now) {
-			level = slog.LevelDebug
-		}
-		if w.o.Logger.Enabled(w.base, level) { // skip building attributes for debug events
-			w.o.Logger.LogAttrs(w.base, level, "worker: "+cmp.Or(logMessages[e.Kind], string(e.Kind)), e.attrs(cause)...)
-		}
-	})
-	if w.o.Observe != nil {
-		w.guard("observer", func() { w.o.Observe(e) })
-	}
-}
-
-func (w *worker) guard(what string, f func()) {
-	defer func() {
-		if value := recover(); value != nil && what != "log" {
-			w.guard("log", func() { w.o.Logger.Error("worker: the "+what+" panicked", "panic", value) })
-		}
-	}()
-	f()
-}
-
 func (e Event) level() slog.Level {
 	switch e.Kind {
 	case EventFailed, EventUnsettled, EventPanicked, EventStuck, EventDamaged, EventStoreFailed, eventUncertain:
@@ -194,12 +165,4 @@ func (e Event) attrs(cause string) []slog.Attr {
 	}
 	text("error", cause)
 	return as
-}
-
-// damaged reports a message that a claim failed.
-func (w *worker) damaged(d *queue.DamagedError) {
-	w.emit(Event{Kind: EventDamaged, Queue: d.Queue, ID: d.ID, FailedName: d.FailedName, Err: d}, "")
-	if w.untilIdle != nil {
-		w.untilIdle.noteDamage(d)
-	}
 }

@@ -43,43 +43,43 @@ func descendants(f queue.Flow) int {
 // full handles a settlement whose added data does not fit. Only this
 // message waits, because settling others may free space. The wait is limited,
 // because freeing space may also need its slot.
-func (w *worker) full(m *claim, err error) {
-	tries := w.o.StoreFailures
+func (s *settler) full(m *claim, err error) {
+	tries := s.o.StoreFailures
 	if tries < 0 {
 		tries = rules.DefaultStoreFailures
 	}
-	if w.phase != releasing && m.tries+1 < tries {
-		w.retrySettling(m, err)
+	if s.shutdown.phase != releasing && m.tries+1 < tries {
+		s.retrySettling(m, err)
 		return
 	}
 	v := verdict{action: ActionSnooze, least: longestPause, most: longestPause, cause: rules.CutError(err.Error()), err: err}
-	if w.phase != running {
+	if s.shutdown.phase != running {
 		v.action = ActionRelease
 		v.least = 0
 		v.most = 0
 	}
-	m.settleAs(v, w.o.Random)
+	m.settleAs(v, s.o.Random)
 }
 
 // refuseFollowUp handles the refusal of m's follow-up at index.
-func (w *worker) refuseFollowUp(m *claim, index int, err error) {
+func (s *settler) refuseFollowUp(m *claim, index int, err error) {
 	switch {
 	case errors.Is(err, queue.ErrClosed) || needsOperator(err):
 		m.err = err
-		w.failed("settle", &w.settling, err)
+		s.failures.record("settle", &s.backoff, err)
 	case errors.Is(err, queue.ErrFull):
-		w.full(m, err)
+		s.full(m, err)
 	default:
-		w.failAttempt(m, fmt.Errorf("OnAck: %w", &queue.UpdateError{Index: index, Err: err}))
+		s.failAttempt(m, fmt.Errorf("OnAck: %w", &queue.UpdateError{Index: index, Err: err}))
 	}
 }
 
 // failAttempt replaces a settlement that the store has refused with a failure.
-func (w *worker) failAttempt(m *claim, err error) {
+func (s *settler) failAttempt(m *claim, err error) {
 	m.uncertain = false // an earlier try would have been refused too
 	v := failed(err, err.Error(), m.source.o.Retry, m.d.Failures)
 	if a := directiveIn(err); a != nil {
 		v = a.verdict(v)
 	}
-	m.settleAs(v.capped(m.d.Failures), w.o.Random)
+	m.settleAs(v.capped(m.d.Failures), s.o.Random)
 }

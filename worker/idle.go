@@ -38,26 +38,28 @@ func RunUntilIdle[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o 
 
 // RunUntilIdle is [RunUntilIdle] for the queues of the pool.
 func (p *Pool) RunUntilIdle(ctx context.Context) (next time.Time, err error) {
-	w, err := p.newWorker(ctx)
+	w, err := p.newWorker(ctx, true)
 	if err != nil {
 		return time.Time{}, err
 	}
-	w.untilIdle = &untilIdle{began: time.Now(), snoozed: map[queue.Ref]bool{}}
 	if err := w.run(ctx); err != nil {
 		return time.Time{}, err
 	}
 	w.collectOnce(ctx)
-	next, err = w.nextWork()
+	next, err = w.untilIdle.nextWork(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}
 	return next, w.untilIdle.damageError()
 }
 
-// untilIdle is the additional state of RunUntilIdle.
+// untilIdle ends RunUntilIdle when no work is left.
 type untilIdle struct {
+	*env
+	reaper *reaper
+	waiter *waiter
+
 	began   time.Time
-	reaped  bool // every queue has been reaped once
 	checks  callBackoff
 	snoozed map[queue.Ref]bool
 
@@ -88,42 +90,40 @@ func (u *untilIdle) damageError() error {
 // claim finds.
 const maxIdleWakeups = 100
 
-// checkIdle stops RunUntilIdle if no work is left. An empty claim does not prove
+// check stops RunUntilIdle if no work is left. An empty claim does not prove
 // that, because a reap or a follow-up may have added a message since.
-func (w *worker) checkIdle() {
-	u := w.untilIdle
-	if u == nil || w.phase != running || !u.reaped || !w.reapBegan.IsZero() || len(w.jobs) > 0 {
+func (u *untilIdle) check() {
+	if u.shutdown.phase != running || !u.reaper.caughtUp() || len(u.slots.claims) > 0 {
 		return
 	}
-	if slices.ContainsFunc(w.sources, func(s *source) bool { return !s.empty }) || !w.due(u.checks.after) {
+	if slices.ContainsFunc(u.sources, func(s *source) bool { return !s.empty }) || !u.clock.due(u.checks.after) {
 		return
 	}
-	names := w.queueNames()
-	w.begin("wait", func() func() {
-		_, ready, err := w.store.NextDue(w.claimCtx, names...)
-		return func() { w.checkedIdle(ready, err) }
+	names := u.sources.names()
+	u.calls.begin("wait", func() func() {
+		_, ready, err := u.store.NextDue(u.shutdown.claimCtx, names...)
+		return func() { u.checked(ready, err) }
 	})
 }
 
-func (w *worker) checkedIdle(ready bool, err error) {
-	checks := &w.untilIdle.checks
+func (u *untilIdle) checked(ready bool, err error) {
 	switch {
-	case cancelledBy(w.claimCtx, err):
+	case cancelledBy(u.shutdown.claimCtx, err):
 	case err != nil:
-		w.failed("wait", checks, err)
-	case ready && w.emptyWakeups < maxIdleWakeups:
-		checks.reset()
-		checks.after = w.now.Add(emptyWakeupPause) // meanwhile, WaitDue returns
+		u.failures.record("wait", &u.checks, err)
+	case ready && u.waiter.emptyWakeups < maxIdleWakeups:
+		u.checks.reset()
+		u.checks.after = u.clock.now.Add(emptyWakeupPause) // meanwhile, WaitDue returns
 	default:
-		w.stopClaiming(0)
+		u.shutdown.stopClaiming(0)
 	}
 }
 
 // noteSnooze records a handler's verdict for snoozeAgain.
-func (w *worker) noteSnooze(m *claim, v verdict) {
+func (u *untilIdle) noteSnooze(m *claim, v verdict) {
 	// A sleep does not repeat.
-	if w.untilIdle != nil && !v.sleeps && (v.action == ActionSnooze || v.action == ActionPause) {
-		w.untilIdle.snoozed[m.d.Receipt.Ref()] = true
+	if !v.sleeps && (v.action == ActionSnooze || v.action == ActionPause) {
+		u.snoozed[m.d.Receipt.Ref()] = true
 	}
 }
 
@@ -131,22 +131,22 @@ func (w *worker) noteSnooze(m *claim, v verdict) {
 // has snoozed during this RunUntilIdle. Otherwise the first messages of a long
 // backlog would be due again before the last had their turn. The delay grows
 // with the run, so that it soon outlasts a pass over the queue.
-func (w *worker) snoozeAgain(m *claim) bool {
-	if w.untilIdle == nil || !w.untilIdle.snoozed[m.d.Receipt.Ref()] {
+func (u *untilIdle) snoozeAgain(m *claim) bool {
+	if !u.snoozed[m.d.Receipt.Ref()] {
 		return false
 	}
-	delay := bounded(time.Second + w.now.Sub(w.untilIdle.began))
-	m.settleAs(snooze{delay}.verdict(verdict{}), w.o.Random)
+	delay := bounded(time.Second + u.clock.now.Sub(u.began))
+	m.settleAs(snooze{delay}.verdict(verdict{}), u.o.Random)
 	return true
 }
 
 // nextWork returns the result of RunUntilIdle.
-func (w *worker) nextWork() (time.Time, error) {
-	ctx, cancel := context.WithTimeout(w.base, settleTimeout)
+func (u *untilIdle) nextWork(ctx context.Context) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 	defer cancel()
 	// The status comes first, so that a message whose lease ends in between is
 	// seen by one of the two reads.
-	status, err := w.store.Status(ctx, queue.StatusOptions{Queues: w.queueNames()})
+	status, err := u.store.Status(ctx, queue.StatusOptions{Queues: u.sources.names()})
 	if err != nil {
 		return time.Time{}, fmt.Errorf("find the next work: %w", err)
 	}
@@ -161,23 +161,15 @@ func (w *worker) nextWork() (time.Time, error) {
 	if len(waiting) == 0 {
 		return time.Time{}, nil
 	}
-	next, ready, err := w.store.NextDue(ctx, waiting...)
+	next, ready, err := u.store.NextDue(ctx, waiting...)
 	now := time.Now()
 	switch {
 	case err != nil:
 		return time.Time{}, fmt.Errorf("find the next work: %w", err)
 	case ready:
 		return now, nil
-	case leased && (next.IsZero() || next.After(now.Add(w.lease))):
-		return now.Add(w.lease), nil
+	case leased && (next.IsZero() || next.After(now.Add(u.lease))):
+		return now.Add(u.lease), nil
 	}
 	return next, nil
-}
-
-func (w *worker) queueNames() []string {
-	var names []string
-	for _, s := range w.sources {
-		names = append(names, s.name)
-	}
-	return names
 }

@@ -136,7 +136,7 @@ func (j *journal) finish(name string, result []byte) error {
 }
 
 // noSpace is the directive for a step that a full store could not save. That is
-// not the message's fault, so it is snoozed, as in worker.full.
+// not the message's fault, so it is snoozed, as in settler.full.
 type noSpace struct{ err error }
 
 func (a *noSpace) Error() string { return a.err.Error() }
@@ -218,38 +218,4 @@ func (j *journal) end(err error) (checkpoint []byte, _ error) {
 		return checkpoint, err
 	}
 	return nil, errors.Join(stopped, err)
-}
-
-// saveCheckpoint saves for the handler of m, whose context is ctx. It runs in the
-// handler's goroutine. The call itself outlasts ctx, so that finished work is
-// still recorded at a timeout or a shutdown.
-func (w *worker) saveCheckpoint(ctx context.Context, m *claim, r queue.Receipt, checkpoint []byte) error {
-	tries := w.o.StoreFailures
-	if tries < 0 {
-		tries = rules.DefaultStoreFailures
-	}
-	var backoff callBackoff
-	for {
-		// An uncertain save needs no resolving: repeating it changes nothing.
-		err := w.store.SaveCheckpoint(w.settleCtx, r, checkpoint)
-		if err == nil {
-			w.noteAdvance(m)
-			return nil
-		}
-		if !errors.Is(err, queue.ErrUnavailable) {
-			tries--
-		}
-		if tries == 0 || errors.Is(err, queue.ErrLost) || w.fatal(err) {
-			return err
-		}
-		pause := backoff.fail(time.Now(), w.o.Random)
-		if errors.Is(err, queue.ErrUnavailable) {
-			pause = min(pause, outagePause)
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return fmt.Errorf("%w (%w)", err, ctx.Err())
-		}
-	}
 }

@@ -115,14 +115,12 @@ func TestJumpBeforeReaping(t *testing.T) {
 
 // A very late timer postpones reaping by one lease.
 func TestStoppedProcess(t *testing.T) {
-	w := &worker{o: Options{Logger: slog.New(slog.DiscardHandler)}, lease: time.Minute}
-	var err error
-	if w.o, err = w.o.checked(); err != nil {
-		t.Fatal(err)
-	}
-	w.base = t.Context()
 	var reported []time.Duration
-	w.o.Observe = func(e Event) { reported = append(reported, e.Delay.Round(time.Second)) }
+	o := must(Options{
+		Lease: time.Minute, Logger: slog.New(slog.DiscardHandler),
+		Observe: func(e Event) { reported = append(reported, e.Delay.Round(time.Second)) },
+	}.checked())
+	w := newWorker(t.Context(), nil, sources{{o: o}}, o, false)
 	start := time.Now()
 	for _, c := range []struct {
 		name    string
@@ -135,17 +133,17 @@ func TestStoppedProcess(t *testing.T) {
 		{"a third of a lease late", time.Minute, 80 * time.Second, true},
 		{"no timer", 0, time.Hour, false},
 	} {
-		reported, w.delays = nil, 0
+		reported, w.reaps.delays = nil, 0
 		// tick reads the clocks itself, so backdate the previous iteration.
-		w.now = time.Now().Add(-c.elapsed)
-		w.seen = w.now.Round(0)
-		w.wake = time.Time{}
+		w.clock.now = time.Now().Add(-c.elapsed)
+		w.clock.seen = w.clock.now.Round(0)
+		w.clock.wake = time.Time{}
 		if c.wake > 0 {
-			w.wake = w.now.Add(c.wake)
+			w.clock.wake = w.clock.now.Add(c.wake)
 		}
-		w.reapAt = start
+		w.reaps.at = start
 		w.tick()
-		if put := w.reapAt.After(start); put != c.put || len(reported) > 0 != c.put {
+		if put := w.reaps.at.After(start); put != c.put || len(reported) > 0 != c.put {
 			t.Errorf("%s: reap postponed: %v, reported %v; want %v", c.name, put, reported, c.put)
 		}
 	}

@@ -3,7 +3,6 @@ package worker
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -74,17 +73,4 @@ func (v verdict) pauses(m *claim) bool {
 	}
 	c := v.followUps[0].(queue.PauseChange)
 	return c.Queue == m.d.Receipt.Queue && (c.Options.Group == "" || c.Options.Group == m.d.Group)
-}
-
-// releaseIfPaused releases a job that has not started, if a handler has asked for
-// a pause that is not committed yet. The release repeats that pause, so that the
-// job cannot be claimed again before it, even if the first one is delayed.
-func (w *worker) releaseIfPaused(m *claim) bool {
-	at := slices.IndexFunc(w.jobs, func(other *claim) bool { return other.verdict.pauses(m) })
-	if at < 0 {
-		return false
-	}
-	w.release(m, errPaused)
-	m.verdict.followUps = w.jobs[at].verdict.followUps
-	return true
 }

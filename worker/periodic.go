@@ -10,29 +10,37 @@ import (
 // the worker fires its ticks separately. It is half the shortest interval.
 const fireAfter = 500 * time.Millisecond
 
-// firePeriodic keeps schedules running while the worker has no slot for a queue.
-func (w *worker) firePeriodic() {
-	unattended := func(s *source) bool { return !s.empty && s.claims.failures == 0 && w.due(s.fireAt) }
-	if w.phase != running || w.firing || !slices.ContainsFunc(w.sources, unattended) || !w.due(w.fires.after) {
+// A ticker fires the ticks of schedules when no claim or WaitDue call does.
+type ticker struct {
+	*env
+
+	firing  bool // a FirePeriodic call is in progress
+	backoff callBackoff
+}
+
+// fire keeps schedules running while the worker has no slot for a queue.
+func (t *ticker) fire() {
+	unattended := func(s *source) bool { return !s.empty && s.backoff.failures == 0 && t.clock.due(s.fireAt) }
+	if t.shutdown.phase != running || t.firing || !slices.ContainsFunc(t.sources, unattended) || !t.clock.due(t.backoff.after) {
 		return
 	}
-	w.firing = true
-	w.beginSide("reap", func() func() {
-		next, err := w.store.FirePeriodic(w.claimCtx)
-		return func() { w.fired(next, err) }
+	t.firing = true
+	t.calls.beginSide("reap", func() func() {
+		next, err := t.store.FirePeriodic(t.shutdown.claimCtx)
+		return func() { t.fired(next, err) }
 	})
 }
 
-func (w *worker) fired(next time.Duration, err error) {
-	w.firing = false
+func (t *ticker) fired(next time.Duration, err error) {
+	t.firing = false
 	if err != nil {
-		if !cancelledBy(w.claimCtx, err) {
-			w.failed("reap", &w.fires, err) // it is a part of Reap
+		if !cancelledBy(t.shutdown.claimCtx, err) {
+			t.failures.record("reap", &t.backoff, err) // it is a part of Reap
 		}
 		return
 	}
-	w.fires.reset()
-	for _, s := range w.sources {
-		s.fireAt = w.now.Add(min(cmp.Or(next, w.o.ReapEvery), w.o.ReapEvery))
+	t.backoff.reset()
+	for _, s := range t.sources {
+		s.fireAt = t.clock.now.Add(min(cmp.Or(next, t.o.ReapEvery), t.o.ReapEvery))
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"slices"
 	"time"
 
 	"example.com/holdfast/internal/rules"
@@ -54,15 +53,16 @@ func Add[T any](p *Pool, q queue.Queue[T], h Handler[T], o Options) {
 
 // Run is [Run] for the queues of the pool.
 func (p *Pool) Run(ctx context.Context) error {
-	w, err := p.newWorker(ctx)
+	w, err := p.newWorker(ctx, false)
 	if err != nil {
 		return err
 	}
 	return w.run(ctx)
 }
 
-// newWorker validates the pool and returns the state for one run.
-func (p *Pool) newWorker(ctx context.Context) (*worker, error) {
+// newWorker validates the pool and returns the state for one run. A finite
+// worker stops when it is idle.
+func (p *Pool) newWorker(ctx context.Context, finite bool) (*worker, error) {
 	o, err := p.o.checked()
 	if err != nil {
 		return nil, err
@@ -73,14 +73,16 @@ func (p *Pool) newWorker(ctx context.Context) (*worker, error) {
 	if len(p.sources) == 0 {
 		return nil, fmt.Errorf("the pool has no queue; call Add: %w", queue.ErrInvalid)
 	}
-	sources := slices.Clone(p.sources)
-	for i, s := range sources {
-		sources[i].run, err = wrap(s.run, s.o.Middleware)
+	var own sources
+	for _, s := range p.sources { // s is a copy
+		s.run, err = wrap(s.run, s.o.Middleware)
 		if err != nil {
 			return nil, err
 		}
+		s.fireAt = time.Now().Add(fireAfter)
+		own = append(own, &s)
 	}
-	return newWorker(ctx, p.store, sources, o), nil
+	return newWorker(ctx, p.store, own, o, finite), nil
 }
 
 func (p *Pool) add(s source, store queue.Store) error {
@@ -122,11 +124,30 @@ type source struct {
 	run  rawHandler
 
 	// Owned by the loop.
-	empty  bool // the last claim was short, and nothing has become due since
-	claims callBackoff
-	fireAt time.Time // when to call FirePeriodic, unless it is empty
+	empty   bool        // the last claim was short, and nothing has become due since
+	backoff callBackoff // of its claims
+	fireAt  time.Time   // when to call FirePeriodic, unless it is empty
 
 	expectSuspect bool      // the last message that was claimed or reaped is a suspect
 	yieldUntil    time.Time // until then, other workers claim first after a wake-up
 	claimAt       time.Time // when the present wait for them ends
+}
+
+// sources are the queues of a worker, in the order in which they were added.
+type sources []*source
+
+func (ss sources) names() []string {
+	var names []string
+	for _, s := range ss {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+func (ss sources) shortestLease() time.Duration {
+	shortest := ss[0].o.Lease
+	for _, s := range ss[1:] {
+		shortest = min(shortest, s.o.Lease)
+	}
+	return shortest
 }

@@ -9,47 +9,62 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// reap starts a Reap call at startup and every ReapEvery. It waits for any due
-// renewal, so that the worker does not reap its own leases.
-func (w *worker) reap() bool {
-	if w.phase != running || !w.reapBegan.IsZero() || !w.due(w.reapAt) || !w.due(w.reaping.after) || w.renewalDue() {
+// A reaper ends the expired leases in the worker's queues.
+type reaper struct {
+	*env
+	renewer *renewer
+
+	began     time.Time // of the call in progress; zero: none
+	set       int       // next index into sets
+	reapedAll bool      // every queue has been reaped once
+	backoff   callBackoff
+}
+
+// caughtUp reports whether every queue has been reaped and no call is in progress.
+func (rp *reaper) caughtUp() bool { return rp.reapedAll && rp.began.IsZero() }
+
+// start calls Reap at startup and every ReapEvery, and reports whether other
+// calls must wait for it. It waits for any due renewal, so that the worker does
+// not reap its own leases.
+func (rp *reaper) start() bool {
+	if rp.shutdown.phase != running || !rp.began.IsZero() || !rp.reaps.due() || !rp.clock.due(rp.backoff.after) || rp.renewer.due() {
 		return false
 	}
-	o := w.reapSets()[w.reapSet]
-	w.reapBegan = w.now
-	w.beginSide("reap", func() func() {
-		returned, err := w.store.Reap(w.claimCtx, o)
+	o := rp.sets()[rp.set]
+	rp.began = rp.clock.now
+	rp.calls.beginSide("reap", func() func() {
+		returned, err := rp.store.Reap(rp.shutdown.claimCtx, o)
 		var u *queue.UncertainError
 		if !errors.As(err, &u) {
-			return func() { w.reaped(o, returned, err) }
+			return func() { rp.reaped(o, returned, err) }
 		}
 		original := err
-		committed, err := w.resolve(u, err)
+		committed, err := rp.calls.resolve(u, err)
 		if committed {
 			returned = u.Returned
 			err = u.Refused
 		}
 		return func() {
-			w.emit(Event{Kind: eventUncertain, Op: "reap", Err: original}, "")
-			w.reaped(o, returned, err)
+			rp.events.emit(Event{Kind: eventUncertain, Op: "reap", Err: original}, "")
+			rp.reaped(o, returned, err)
 		}
 	})
-	return w.awaitsReap()
+	return rp.blocksCalls()
 }
 
 // maxReapWait is how long other calls wait for a Reap. Ending leases is its
 // first commit, but the sweep that follows can take any time.
 const maxReapWait = 100 * time.Millisecond
 
-func (w *worker) awaitsReap() bool {
-	return !w.reapBegan.IsZero() && !w.due(w.reapBegan.Add(min(maxReapWait, w.lease/10)))
+func (rp *reaper) blocksCalls() bool {
+	return !rp.began.IsZero() && !rp.clock.due(rp.began.Add(min(maxReapWait, rp.lease/10)))
 }
 
-// reapSets groups the queues by MaxExpiries, one Reap call per group.
-func (w *worker) reapSets() []queue.ReapOptions {
+// sets groups the queues by MaxExpiries, one Reap call per group.
+func (rp *reaper) sets() []queue.ReapOptions {
 	var sets []queue.ReapOptions
 next:
-	for _, s := range w.sources {
+	for _, s := range rp.sources {
 		for i := range sets {
 			if sets[i].MaxExpiries == s.o.Retry.MaxExpiries {
 				sets[i].Queues = append(sets[i].Queues, s.name)
@@ -64,61 +79,110 @@ next:
 }
 
 // reaped handles the result of a Reap call and schedules the next.
-func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err error) {
-	w.reapBegan = time.Time{}
+func (rp *reaper) reaped(o queue.ReapOptions, returned []queue.Returned, err error) {
+	rp.began = time.Time{}
 	if err != nil {
-		if cancelledBy(w.claimCtx, err) {
+		if cancelledBy(rp.shutdown.claimCtx, err) {
 			return
 		}
-		w.failed("reap", &w.reaping, err)
-		if len(w.reapSets()) > 1 {
-			w.nextReap() // the error may concern only these queues
+		rp.failures.record("reap", &rp.backoff, err)
+		if len(rp.sets()) > 1 {
+			rp.next() // the error may concern only these queues
 		}
 		return
 	}
-	w.reaping.reset()
-	w.delays = 0
+	rp.backoff.reset()
+	rp.reaps.noteReap()
 	for _, r := range returned {
 		why := errors.New(r.Cause.Describe())
 		if r.Cancelled {
 			why = fmt.Errorf("%w: %w", why, ErrCancelled)
 		}
-		w.emit(Event{
+		rp.events.emit(Event{
 			Kind: EventReaped, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Expiries: r.Expiries,
 			FailedName: r.FailedName, Err: why,
 		}, "")
-		w.renewIfOwn(r)
-		w.expectSuspects(r)
+		rp.renewIfOwn(r)
+		rp.sources.expectSuspects(r)
 	}
 	if len(returned) < o.Limit { // else there may be more, so reap again at once
-		w.nextReap()
+		rp.next()
 	}
 }
 
-// nextReap selects the next set of queues, and after the last schedules the
+// next selects the next set of queues, and after the last schedules the
 // next round.
-func (w *worker) nextReap() {
-	w.reapSet++
-	if w.reapSet < len(w.reapSets()) {
+func (rp *reaper) next() {
+	rp.set++
+	if rp.set < len(rp.sets()) {
 		return
 	}
-	w.reapSet = 0
-	if w.untilIdle != nil {
-		w.untilIdle.reaped = true
-	}
-	spread := w.o.ReapEvery / 10
-	// Keep a postponement from during the call.
-	if next := w.now.Add(w.o.ReapEvery - spread + w.o.Random(2*spread)); next.After(w.reapAt) {
-		w.reapAt = next
-	}
+	rp.set = 0
+	rp.reapedAll = true
+	spread := rp.o.ReapEvery / 10
+	rp.reaps.next(rp.o.ReapEvery - spread + rp.o.Random(2*spread))
 }
 
 // renewIfOwn forces a renewal if the worker has reaped its own lease, before a
 // claim can deliver the message again.
-func (w *worker) renewIfOwn(r queue.Returned) {
-	for _, m := range w.jobs {
+func (rp *reaper) renewIfOwn(r queue.Returned) {
+	for _, m := range rp.slots.claims {
 		if own := m.d.Receipt; own.Queue == r.Queue && own.ID == r.ID && own.Attempt == r.Attempt {
 			m.leased = m.leased.Add(-m.source.o.Lease)
 		}
 	}
 }
+
+// maxDelays limits consecutive postponements of reaping. Without it, a phone
+// that suspends more than once per lease would never reap.
+const maxDelays = 3
+
+// A reapSchedule decides when the next reap is due. It postpones that after
+// anything that may have kept live workers from renewing their leases.
+type reapSchedule struct {
+	clock  *clock
+	events *reporter
+	slots  *slots
+	lease  time.Duration // the length of a postponement
+
+	at     time.Time // zero: at once
+	delays int       // consecutive postponements
+	outage bool      // the store was unavailable, and no Update has succeeded since
+}
+
+func (s *reapSchedule) due() bool { return s.clock.due(s.at) }
+
+// noteReap records a successful reap.
+func (s *reapSchedule) noteReap() { s.delays = 0 }
+
+// next schedules a reap after the interval, unless it is postponed for longer.
+func (s *reapSchedule) next(interval time.Duration) {
+	if next := s.clock.now.Add(interval); next.After(s.at) {
+		s.at = next
+	}
+}
+
+// postpone gives other workers one lease length to renew before this one reaps.
+func (s *reapSchedule) postpone(by time.Duration) {
+	if later := s.clock.now.Add(s.lease); s.delays < maxDelays && later.After(s.at) {
+		s.at = later
+		s.delays++
+	}
+	s.events.emit(Event{Kind: eventJumped, Delay: by, Count: len(s.slots.claims)}, "")
+}
+
+// postponeForOutage keeps the next reap one lease length away while the store is
+// unavailable, because other workers cannot renew either. Each outage counts as
+// one postponement, so that frequent ones do not stop reaping.
+func (s *reapSchedule) postponeForOutage() {
+	if !s.outage {
+		s.outage = true
+		s.delays++
+	}
+	if s.delays <= maxDelays {
+		s.at = s.clock.now.Add(s.lease)
+	}
+}
+
+// endOutage records that the store has accepted an Update.
+func (s *reapSchedule) endOutage() { s.outage = false }

@@ -8,6 +8,32 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// A renewer extends the leases of the worker's claims, and writes their progress
+// in the same commits.
+type renewer struct {
+	*env
+	settler *settler
+
+	backoff     callBackoff
+	justRenewed bool      // the last store call was a renewal
+	progressAt  time.Time // earliest time of the next renewal for progress
+}
+
+// takeJustRenewed reports, once, that the last store call was a renewal.
+func (r *renewer) takeJustRenewed() bool {
+	just := r.justRenewed
+	r.justRenewed = false
+	return just
+}
+
+// renewAll makes the next store call a renewal of every lease.
+func (r *renewer) renewAll() {
+	r.justRenewed = false
+	for _, m := range r.slots.claims {
+		m.leased = time.Time{}
+	}
+}
+
 // renewable reports whether the lease should be renewed: the handler is running
 // normally or is held, or the settlement has to wait for another commit.
 func (m *claim) renewable() bool {
@@ -20,12 +46,12 @@ func (m *claim) renewable() bool {
 	return m.held || m.deferred || m.tries > 0
 }
 
-// renewalDue reports whether any lease has used a third of its length. That
+// due reports whether any lease has used a third of its length. That
 // leaves time to retry a failed renewal.
-func (w *worker) renewalDue() bool {
+func (r *renewer) due() bool {
 	renewalDue := false
-	for _, m := range w.jobs {
-		if m.renewable() && w.due(m.leased.Add(m.source.o.Lease/3)) {
+	for _, m := range r.slots.claims {
+		if m.renewable() && r.clock.due(m.leased.Add(m.source.o.Lease/3)) {
 			renewalDue = true
 		}
 	}
@@ -34,49 +60,35 @@ func (w *worker) renewalDue() bool {
 
 // renew extends all leases in one commit when the first is due. If one is lost,
 // the next iteration retries the others without it.
-func (w *worker) renew() bool {
-	return w.renewalDue() && w.extend((*claim).renewable)
+func (r *renewer) renew() bool {
+	return r.due() && r.extend((*claim).renewable)
 }
 
 // progressEvery is the least time between a renewal and one for progress, and
 // how long a handler runs before its progress is worth a commit.
 const progressEvery = time.Second
 
-// setProgress is called by handlers.
-func (w *worker) setProgress(m *claim, progress []byte) {
-	if m.progress.Swap(&progress) == nil {
-		w.wakeForProgress()
-	}
-}
-
-func (w *worker) wakeForProgress() {
-	select {
-	case w.progressed <- struct{}{}:
-	default:
-	}
-}
-
 // writeProgress renews the leases with new progress early.
-func (w *worker) writeProgress() bool {
-	return w.extend(func(m *claim) bool {
-		return m.progress.Load() != nil && m.renewable() && w.due(m.started.Add(progressEvery)) && w.due(w.progressAt)
+func (r *renewer) writeProgress() bool {
+	return r.extend(func(m *claim) bool {
+		return m.progress.Load() != nil && m.renewable() && r.clock.due(m.started.Add(progressEvery)) && r.clock.due(r.progressAt)
 	})
 }
 
 // extend renews the selected leases, and reports whether it started a call.
-func (w *worker) extend(selected func(*claim) bool) bool {
-	if !slices.ContainsFunc(w.jobs, selected) || !w.due(w.renewing.after) {
+func (r *renewer) extend(selected func(*claim) bool) bool {
+	if !slices.ContainsFunc(r.slots.claims, selected) || !r.clock.due(r.backoff.after) {
 		return false
 	}
 	var kept []*claim
 	var sent []*[]byte
 	var changes []queue.Change
-	for _, m := range w.jobs {
+	for _, m := range r.slots.claims {
 		if selected(m) {
 			c := queue.ExtendChange{Receipt: m.d.Receipt, Lease: m.source.o.Lease}
 			progress := m.progress.Swap(nil)
 			// Progress must not be what keeps a renewal failing on a full disk.
-			if progress != nil && w.renewing.failures == 0 {
+			if progress != nil && r.backoff.failures == 0 {
 				c.Progress = *progress
 			}
 			kept = append(kept, m)
@@ -84,41 +96,41 @@ func (w *worker) extend(selected func(*claim) bool) bool {
 			changes = append(changes, c)
 		}
 	}
-	w.justRenewed = true
-	began := w.mark()
-	w.commit(w.settleCtx, "renew", changes, func(applied []queue.Applied, err error) {
-		if err != nil || w.renewing.failures > 0 {
+	r.justRenewed = true
+	began := r.clock.mark()
+	r.calls.commit(r.shutdown.settleCtx, "renew", changes, func(applied []queue.Applied, err error) {
+		if err != nil || r.backoff.failures > 0 {
 			for i, m := range kept {
 				m.progress.CompareAndSwap(nil, sent[i]) // not written
 			}
 		}
-		w.progressAt = w.now.Add(progressEvery)
-		w.renewed(kept, applied, began, err)
+		r.progressAt = r.clock.now.Add(progressEvery)
+		r.renewed(kept, applied, began, err)
 	})
 	return true
 }
 
-func (w *worker) renewed(kept []*claim, applied []queue.Applied, began mark, err error) {
+func (r *renewer) renewed(kept []*claim, applied []queue.Applied, began mark, err error) {
 	var refused *queue.UpdateError
 	switch {
 	case err == nil:
-		w.renewing.reset()
+		r.backoff.reset()
 		for i, m := range kept {
-			m.leased = w.leasedSince(began)
+			m.leased = r.clock.leasedSince(began)
 			m.cancelling = applied[i].Cancelling
 			if m.cancelling && m.running {
 				m.cancel(ErrCancelled)
 			}
 			if m.cancelling && m.held {
-				w.release(m, ErrCancelled)
+				r.slots.release(m, ErrCancelled)
 			}
 		}
-		w.emit(Event{Kind: eventRenewed, Count: len(kept)}, "")
+		r.events.emit(Event{Kind: eventRenewed, Count: len(kept)}, "")
 	case errors.As(err, &refused) && refused.Index < len(kept) && errors.Is(refused, queue.ErrLost):
-		w.renewing.reset()
-		w.refuse(kept[refused.Index], refused.Err)
-	case cancelledBy(w.settleCtx, err):
+		r.backoff.reset()
+		r.settler.refuse(kept[refused.Index], refused.Err)
+	case cancelledBy(r.shutdown.settleCtx, err):
 	default:
-		w.failed("renew", &w.renewing, err)
+		r.failures.record("renew", &r.backoff, err)
 	}
 }

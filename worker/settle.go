@@ -7,14 +7,36 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// ready returns the jobs that can be settled now.
-func (w *worker) ready() []*claim {
-	if !w.due(w.settling.after) {
+// A settler knows which claims can be settled, and handles the store's answers:
+// it reports a committed settlement, and repeats or replaces a refused one.
+type settler struct {
+	*env
+
+	backoff callBackoff // of whole batches; each claim also has its own
+}
+
+// failing reports whether the last batch has failed as a whole.
+func (s *settler) failing() bool { return s.backoff.failures > 0 }
+
+func (s *settler) batchCommitted() { s.backoff.reset() }
+
+// batchFailed handles an error for which no single claim is to blame.
+func (s *settler) batchFailed(claims []*claim, err error) {
+	for _, m := range claims {
+		m.tries++
+		m.err = err
+	}
+	s.failures.record("settle", &s.backoff, err)
+}
+
+// ready returns the claims that can be settled now.
+func (s *settler) ready() []*claim {
+	if !s.clock.due(s.backoff.after) {
 		return nil
 	}
 	var ready []*claim
-	for _, m := range w.jobs {
-		if !m.running && !m.held && w.due(m.after) {
+	for _, m := range s.slots.claims {
+		if !m.running && !m.held && s.clock.due(m.after) {
 			ready = append(ready, m)
 		}
 	}
@@ -22,9 +44,9 @@ func (w *worker) ready() []*claim {
 }
 
 // settled reports a committed settlement and frees the slot.
-func (w *worker) settled(m *claim, r queue.Returned) {
+func (s *settler) settled(m *claim, r queue.Returned) {
 	if m.onlyPauses() { // EventLost has reported the message
-		w.forget(m)
+		s.slots.forget(m)
 		return
 	}
 	v := m.verdict
@@ -62,49 +84,49 @@ func (w *worker) settled(m *claim, r queue.Returned) {
 		e.Failures = m.d.Failures
 		e.Delay = 0
 	}
-	w.emit(e, v.line())
-	w.forget(m)
+	s.events.emit(e, v.line())
+	s.slots.forget(m)
 }
 
 // refuse handles a refused settlement or renewal.
-func (w *worker) refuse(m *claim, err error) {
+func (s *settler) refuse(m *claim, err error) {
 	switch {
 	case m.onlyPauses(): // the next handler that is refused asks again
 		e := eventFor(EventStoreFailed, m)
 		e.Op = "settle"
 		e.Err = err
-		w.emit(e, "")
-		w.forget(m)
+		s.events.emit(e, "")
+		s.slots.forget(m)
 	case m.verdict.acks() && errors.Is(err, queue.ErrStale):
-		w.lose(m, err) // the message is still live, so no earlier ack was committed
+		s.slots.lose(m, err) // the message is still live, so no earlier ack was committed
 	case errors.Is(err, queue.ErrLost) && m.uncertain:
 		// Most likely the uncertain settlement was committed. The claim may
 		// also have been lost before it, but nothing is left to do in either
 		// case.
-		w.settled(m, queue.Returned{})
+		s.settled(m, queue.Returned{})
 	case errors.Is(err, queue.ErrLost):
 		if m.verdict.action == ActionAck && !m.verdict.addsData() && m.tries == 0 && errors.Is(err, queue.ErrGone) {
 			err = &elsewhereError{err}
 		}
-		w.lose(m, err)
+		s.slots.lose(m, err)
 	case errors.Is(err, queue.ErrFull) && m.verdict.addsData():
-		w.full(m, err)
+		s.full(m, err)
 	case errors.Is(err, queue.ErrFull):
-		w.retrySettling(m, err)
+		s.retrySettling(m, err)
 	case errors.Is(err, queue.ErrInvalidPayload) && m.verdict.sleeps:
-		w.failAttempt(m, Fail(fmt.Errorf("the store refused the sleep: %w", err)))
+		s.failAttempt(m, Fail(fmt.Errorf("the store refused the sleep: %w", err)))
 	case errors.Is(err, queue.ErrTooLarge) && m.verdict.acks():
-		w.failAttempt(m, fmt.Errorf("the store refused the ack: %w", err))
-	case errors.Is(err, queue.ErrTooLarge), w.fatal(err), w.o.StoreFailures > 0 && m.tries+1 >= w.o.StoreFailures:
-		w.lose(m, err) // the lease will expire and be reaped
+		s.failAttempt(m, fmt.Errorf("the store refused the ack: %w", err))
+	case errors.Is(err, queue.ErrTooLarge), fatal(err), s.o.StoreFailures > 0 && m.tries+1 >= s.o.StoreFailures:
+		s.slots.lose(m, err) // the lease will expire and be reaped
 	default:
 		// No other refusal is expected. Report it and retry only this message.
-		w.retrySettling(m, err)
+		s.retrySettling(m, err)
 	}
 }
 
 // retrySettling schedules another try for one settlement, with its own backoff.
-func (w *worker) retrySettling(m *claim, err error) {
+func (s *settler) retrySettling(m *claim, err error) {
 	p := callBackoff{failures: m.tries}
 	m.tries++
 	m.err = err
@@ -112,9 +134,9 @@ func (w *worker) retrySettling(m *claim, err error) {
 	e.Op = "settle"
 	e.Action = m.verdict.action
 	e.Err = err
-	e.Delay = p.fail(w.now, w.o.Random)
+	e.Delay = p.fail(s.clock.now, s.o.Random)
 	m.after = p.after
-	w.emit(e, "")
+	s.events.emit(e, "")
 }
 
 // An elsewhereError reports that a message was already gone when the worker

@@ -12,7 +12,7 @@ import (
 const maxBatchBytes = 16 << 20
 
 // fitting returns the longest prefix of ready that one commit should settle,
-// leaving space for the claims. It marks the other jobs as deferred.
+// leaving space for the claims. It marks the other messages as deferred.
 func fitting(ready []*claim) []*claim {
 	changes := 0
 	bytes := 0
@@ -36,7 +36,7 @@ func fitting(ready []*claim) []*claim {
 // split handles a refusal that may be due to the size of the batch, and reports
 // whether the next tries will be smaller. No message is blamed for such a
 // refusal until it has had a commit to itself.
-func (w *worker) split(b *batch, err error) bool {
+func (p *planner) split(b *batch, err error) bool {
 	tooLarge := refusedAs(err, queue.ErrTooLarge)
 	if len(b.ready) == 0 {
 		claims := 0
@@ -46,7 +46,7 @@ func (w *worker) split(b *batch, err error) bool {
 		if !tooLarge || claims == 1 {
 			return false
 		}
-		w.claimLimit = claims / 2
+		p.claimLimit = claims / 2
 		return true
 	}
 	if len(b.ready) == 1 && len(b.shares) == 0 {
@@ -62,6 +62,9 @@ func (w *worker) split(b *batch, err error) bool {
 	}
 	return smaller
 }
+
+// raiseClaimLimit undoes one reduction by split, after a successful claim.
+func (p *planner) raiseClaimLimit() { p.claimLimit = min(2*p.claimLimit, p.o.Concurrency) }
 
 // refusedAs reports whether err matches target and nothing was committed.
 func refusedAs(err, target error) bool {

@@ -35,8 +35,11 @@ const maxSurvivors = 10000
 
 var errSuspect = errors.New("a repeatedly reaped message has to run alone")
 
-// isolation is the state for running suspects alone.
+// isolation runs suspects alone.
 type isolation struct {
+	*env
+	runner *runner
+
 	// pauseUntil is set when the worker has released a last attempt. It claims
 	// again when it is idle or, in case another worker has taken the message, at
 	// this time.
@@ -65,99 +68,82 @@ func (m *claim) lastAttempt() bool {
 	return m.source.lastAttempt(m.d.Expiries, m.d.UncountedExpiries)
 }
 
-// noteAdvance is called by a handler that has saved a step. The loop may be
-// waiting for that to claim again.
-func (w *worker) noteAdvance(m *claim) {
-	if !m.advanced.Swap(true) {
-		w.wakeForProgress()
-	}
-}
-
 // active reports whether a crash or a claim has to consider m. A stuck handler
 // may never return.
 func (m *claim) active() bool { return !m.running || !m.stuck }
 
 // delaysLastAttempt reports whether a last attempt must wait for m.
-func (w *worker) delaysLastAttempt(m *claim) bool {
-	return m.active() && (!m.running || !w.due(m.started.Add(longRunning)))
+func (iso *isolation) delaysLastAttempt(m *claim) bool {
+	return m.active() && (!m.running || !iso.clock.due(m.started.Add(longRunning)))
 }
 
 // busy reports whether a last attempt must wait for a running handler.
-func (w *worker) busy() bool {
-	return slices.ContainsFunc(w.jobs, func(m *claim) bool { return m.running && w.delaysLastAttempt(m) })
+func (iso *isolation) busy() bool {
+	return slices.ContainsFunc(iso.slots.claims, func(m *claim) bool { return m.running && iso.delaysLastAttempt(m) })
 }
 
-func (w *worker) isSuspect(m *claim) bool {
+func (iso *isolation) isSuspect(m *claim) bool {
 	if !m.source.suspects(m.d.Expiries, m.d.UncountedExpiries) {
 		return false
 	}
-	return m.lastAttempt() || w.isolation.survivors[m.d.Receipt.Ref()] != m.d.Expiries
+	return m.lastAttempt() || iso.survivors[m.d.Receipt.Ref()] != m.d.Expiries
 }
 
 // survived records that the handler of a suspect has returned.
-func (w *worker) survived(m *claim, v verdict) {
+func (iso *isolation) survived(m *claim, v verdict) {
 	if !m.suspect || v.acks() {
 		return
 	}
-	if w.isolation.survivors == nil || len(w.isolation.survivors) >= maxSurvivors {
-		w.isolation.survivors = map[queue.Ref]uint64{}
+	if iso.survivors == nil || len(iso.survivors) >= maxSurvivors {
+		iso.survivors = map[queue.Ref]uint64{}
 	}
-	w.isolation.survivors[m.d.Receipt.Ref()] = m.d.Expiries
+	iso.survivors[m.d.Receipt.Ref()] = m.d.Expiries
 }
 
-// dispatch starts the jobs that one commit has claimed. If there are suspects,
-// it holds the first and releases all other jobs.
-func (w *worker) dispatch(jobs []*claim) {
-	first := slices.IndexFunc(jobs, func(m *claim) bool { return m.suspect })
-	for i, m := range jobs {
-		switch {
-		case w.phase != running:
-			w.release(m, ErrDraining)
-		case w.releaseIfPaused(m):
-		case w.snoozeAgain(m):
-		case first < 0:
-			w.start(m)
-		case i != first:
-			w.release(m, errSuspect)
-		case m.lastAttempt() && w.busy():
-			w.release(m, errSuspect)
-			w.isolation.pauseUntil = w.now.Add(m.source.o.Lease)
-			w.emitSuspect(eventPostponed, m)
-		default:
-			m.held = true
-			m.started = w.now
-		}
+// hold keeps a suspect until it can run alone. A last attempt is released
+// instead while other handlers run.
+func (iso *isolation) hold(m *claim) {
+	if m.lastAttempt() && iso.busy() {
+		iso.slots.release(m, errSuspect)
+		iso.pauseUntil = iso.clock.now.Add(m.source.o.Lease)
+		iso.emitSuspect(eventPostponed, m)
+		return
 	}
+	m.held = true
+	m.started = iso.clock.now
 }
+
+// endPause is called when the worker has claimed again.
+func (iso *isolation) endPause() { iso.pauseUntil = time.Time{} }
 
 // startHeld starts the suspect that is held, if its wait is over.
-func (w *worker) startHeld() {
-	at := slices.IndexFunc(w.jobs, func(m *claim) bool { return m.held })
+func (iso *isolation) startHeld() {
+	at := slices.IndexFunc(iso.slots.claims, func(m *claim) bool { return m.held })
 	if at < 0 {
 		return
 	}
-	m := w.jobs[at]
-	if w.mayBeLate(m) {
-		w.release(m, errLate) // the store ends it, or delivers it again
+	m := iso.slots.claims[at]
+	if iso.mayBeLate(m) {
+		iso.slots.release(m, errLate) // the store ends it, or delivers it again
 		return
 	}
-	for _, other := range w.jobs {
+	for _, other := range iso.slots.claims {
 		if other == m || !other.active() {
 			continue
 		}
 		switch {
 		case other.lastAttempt():
 			return
-		case m.lastAttempt() && w.delaysLastAttempt(other):
+		case m.lastAttempt() && iso.delaysLastAttempt(other):
 			return
-		case !m.lastAttempt() && !w.due(m.started.Add(m.source.o.Lease)):
+		case !m.lastAttempt() && !iso.clock.due(m.started.Add(m.source.o.Lease)):
 			return
 		}
 	}
 	m.held = false
 	m.alone = true
-	w.emitSuspect(eventAlone, m)
-	w.start(m)
+	iso.emitSuspect(eventAlone, m)
+	iso.runner.start(m)
 }
 
 var errLate = errors.New("its NotAfter may have passed while it waited to run alone")
@@ -165,27 +151,27 @@ var errLate = errors.New("its NotAfter may have passed while it waited to run al
 // mayBeLate reports whether the NotAfter of m may have passed since its claim.
 // It counts from the store's time of the claim, because the worker's clock may
 // differ. After a clock jump only the store can tell.
-func (w *worker) mayBeLate(m *claim) bool {
+func (iso *isolation) mayBeLate(m *claim) bool {
 	if m.d.NotAfter.IsZero() {
 		return false
 	}
 	left := m.d.NotAfter.Sub(m.d.Deadline.Add(-m.source.o.Lease))
-	return w.jumps > m.claimed.jumps || w.due(m.claimed.at.Add(left))
+	return iso.clock.jumpedSince(m.claimed) || iso.clock.due(m.claimed.at.Add(left))
 }
 
-func (w *worker) emitSuspect(kind EventKind, m *claim) {
+func (iso *isolation) emitSuspect(kind EventKind, m *claim) {
 	e := eventFor(kind, m)
 	e.Expiries = m.d.Expiries
-	e.Count = w.working()
-	w.emit(e, "")
+	e.Count = iso.slots.working()
+	iso.events.emit(e, "")
 }
 
-// isolating reports whether a suspect forbids claims in the commit that settles
-// the given jobs.
-func (w *worker) isolating(settling []*claim) bool {
-	for _, m := range w.jobs {
-		forbids := m.held || !w.due(w.isolation.pauseUntil)
-		if m.alone && (m.lastAttempt() || !m.advanced.Load() && !w.due(m.started.Add(m.source.o.Lease))) {
+// forbidsClaims reports whether a suspect forbids new claims in the commit that
+// settles the given messages.
+func (iso *isolation) forbidsClaims(settling []*claim) bool {
+	for _, m := range iso.slots.claims {
+		forbids := m.held || !iso.clock.due(iso.pauseUntil)
+		if m.alone && (m.lastAttempt() || !m.advanced.Load() && !iso.clock.due(m.started.Add(m.source.o.Lease))) {
 			forbids = true
 		}
 		if forbids && m.active() && !slices.Contains(settling, m) {
@@ -207,8 +193,8 @@ func singly(shares []share) []share {
 }
 
 // expectSuspects notes a suspect that the worker has reaped.
-func (w *worker) expectSuspects(r queue.Returned) {
-	for _, s := range w.sources {
+func (ss sources) expectSuspects(r queue.Returned) {
+	for _, s := range ss {
 		if s.name == r.Queue && s.suspects(r.Expiries, r.UncountedExpiries) {
 			s.expectSuspect = true
 		}

@@ -34,11 +34,3 @@ func (unknownKind) verdict(v verdict) verdict {
 	v.least = v.most / 2
 	return v
 }
-
-// yield delays the claim that follows a wake-up, if the queue has recently
-// delivered an unknown kind.
-func (w *worker) yield(s *source) {
-	if w.now.Before(s.yieldUntil) {
-		s.claimAt = w.now.Add(yieldFor + w.o.Random(yieldFor))
-	}
-}

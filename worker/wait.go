@@ -19,6 +19,25 @@ const (
 // a message, so a worker with long handlers leaves that to those with a free slot.
 const maxFullWatch = 100 * time.Millisecond
 
+// A waiter waits for messages in the queues that were empty at their last claim.
+type waiter struct {
+	*env
+
+	watching     *watch     // nil: no call is in progress
+	woken        chan error // results of WaitDue
+	backoff      callBackoff
+	claimedAt    time.Time // when the last claim returned
+	emptyWakeups int       // consecutive wake-ups that found no message
+}
+
+// noteClaim records how many messages a claim has found.
+func (w *waiter) noteClaim(found int) {
+	w.claimedAt = w.clock.now
+	if found > 0 {
+		w.emptyWakeups = 0
+	}
+}
+
 // A watch is a WaitDue call in progress. It runs alongside other store calls.
 type watch struct {
 	names  []string
@@ -28,10 +47,10 @@ type watch struct {
 }
 
 // watch keeps a WaitDue call running for the empty queues.
-func (w *worker) watch() {
+func (w *waiter) watch() {
 	w.unwatchIfFull()
 	var empty []string
-	if w.phase == running {
+	if w.shutdown.phase == running {
 		for _, s := range w.sources {
 			if s.empty {
 				empty = append(empty, s.name)
@@ -46,16 +65,16 @@ func (w *worker) watch() {
 		}
 		return
 	}
-	if len(empty) == 0 || !w.due(w.waiting.after) {
+	if len(empty) == 0 || !w.clock.due(w.backoff.after) {
 		return
 	}
-	ctx, cancel := context.WithCancel(w.claimCtx)
-	w.watching = &watch{names: empty, began: w.now, cancel: cancel}
+	ctx, cancel := context.WithCancel(w.shutdown.claimCtx)
+	w.watching = &watch{names: empty, began: w.clock.now, cancel: cancel}
 	go func() { w.woken <- w.store.WaitDue(ctx, empty...) }()
 }
 
-func (w *worker) unwatchIfFull() {
-	if w.watching == nil || len(w.jobs) < w.o.Concurrency || !w.due(w.claimedAt.Add(maxFullWatch)) {
+func (w *waiter) unwatchIfFull() {
+	if w.watching == nil || w.slots.free() > 0 || !w.clock.due(w.claimedAt.Add(maxFullWatch)) {
 		return
 	}
 	w.unwatch()
@@ -64,7 +83,7 @@ func (w *worker) unwatchIfFull() {
 	}
 }
 
-func (w *worker) unwatch() {
+func (w *waiter) unwatch() {
 	if w.watching != nil {
 		w.watching.ended = true
 		w.watching.cancel()
@@ -72,36 +91,44 @@ func (w *worker) unwatch() {
 }
 
 // awake handles the result of WaitDue.
-func (w *worker) awake(err error) {
+func (w *waiter) awake(err error) {
 	ended := w.watching
 	w.watching = nil
 	ended.cancel()
 	switch {
 	case err == nil:
-		w.waiting.reset()
+		w.backoff.reset()
 		for _, s := range w.sources {
 			if slices.Contains(ended.names, s.name) {
 				s.empty = false
-				s.fireAt = w.now.Add(fireAfter)
+				s.fireAt = w.clock.now.Add(fireAfter)
 				w.yield(s)
 			}
 		}
 		w.emptyWakeups++
 		if w.emptyWakeups > maxEmptyWakeups {
-			w.waiting.after = w.now.Add(emptyWakeupPause)
+			w.backoff.after = w.clock.now.Add(emptyWakeupPause)
 		}
-	case ended.ended || cancelledBy(w.claimCtx, err):
+	case ended.ended || w.shutdown.phase != running || cancelledBy(w.shutdown.claimCtx, err):
 	default:
-		if w.now.Sub(ended.began) >= longestPause {
-			w.waiting.reset() // it has worked since the previous failure
+		if w.clock.now.Sub(ended.began) >= longestPause {
+			w.backoff.reset() // it has worked since the previous failure
 		}
-		w.failed("wait", &w.waiting, err)
+		w.failures.record("wait", &w.backoff, err)
 		// Poll while WaitDue fails, because claims may still work.
 		for _, s := range w.sources {
 			if slices.Contains(ended.names, s.name) {
 				s.empty = false
-				s.claimAt = w.waiting.after
+				s.claimAt = w.backoff.after
 			}
 		}
+	}
+}
+
+// yield delays the claim that follows a wake-up, if the queue has recently
+// delivered an unknown kind.
+func (w *waiter) yield(s *source) {
+	if w.clock.now.Before(s.yieldUntil) {
+		s.claimAt = w.clock.now.Add(yieldFor + w.o.Random(yieldFor))
 	}
 }

@@ -1,58 +1,30 @@
 package worker
 
 import (
+	"errors"
 	"slices"
-	"time"
 
 	"example.com/holdfast/queue"
 )
 
-// A share is the number of messages to claim from a source.
-type share struct {
-	source *source
-	n      int
-}
-
-// work settles the finished jobs and refills the free slots in one commit.
-//
-// A queue whose claims are failing gets separate commits until it recovers, so
-// that it cannot block settlements or other queues.
+// work settles the finished messages and refills the free slots in one commit.
+// It reports whether it started that commit.
 func (w *worker) work() bool {
-	ready := fitting(w.ready())
-	if len(ready) > 0 && w.delayBatch() {
+	b := w.planner.plan()
+	if b == nil {
 		return false
 	}
-	open, failing := w.open(ready)
-	free := w.o.Concurrency - len(w.jobs)
-	if w.isolating(nil) { // a failing queue is claimed from without the settlements
-		failing = nil
-	}
-	if len(failing) > 0 && free > 0 && (w.passed || len(ready) == 0 && len(open) == 0) {
-		ready = nil
-		open = failing[:1]
-		w.passed = false
-	} else {
-		w.passed = len(failing) > 0
-	}
-	if len(ready) > 0 && ready[0].separate {
-		open = nil
-	}
-	shares := singly(w.shares(open, ready, min(free+len(ready), w.claimLimit)))
-	if len(ready) == 0 && len(shares) == 0 {
-		return false
-	}
-	b := w.batch(ready, shares)
 	// The drain cancels claims but not settlements.
 	op := "settle"
-	ctx := w.settleCtx
-	if len(shares) > 0 {
-		ctx = w.claimCtx
-		if len(ready) == 0 {
+	ctx := w.shutdown.settleCtx
+	if len(b.shares) > 0 {
+		ctx = w.shutdown.claimCtx
+		if len(b.ready) == 0 {
 			op = "claim"
 		}
 	}
-	began := w.mark()
-	w.commit(ctx, op, b.changes, func(outcomes []queue.Applied, err error) {
+	began := w.clock.mark()
+	w.calls.commit(ctx, op, b.changes, func(outcomes []queue.Applied, err error) {
 		if err != nil {
 			w.batchFailed(b, err)
 			return
@@ -62,108 +34,152 @@ func (w *worker) work() bool {
 	return true
 }
 
-// open returns the sources that may have messages, split by whether their last
-// claim failed.
-func (w *worker) open(ready []*claim) (open, failing []*source) {
-	if w.phase != running || w.isolating(ready) {
-		return nil, nil
-	}
-	for _, s := range w.sources {
-		// A settlement may unblock a message with the same key or ID, and a
-		// claim in the same commit is free.
-		switch {
-		case s.empty && settles(ready, s) == 0 || !w.due(s.claims.after) || !w.due(s.claimAt):
-		case s.claims.failures > 0:
-			failing = append(failing, s)
-		default:
-			open = append(open, s)
-		}
-	}
-	return open, failing
-}
-
-// shares divides the free slots among the sources.
-func (w *worker) shares(open []*source, ready []*claim, free int) []share {
-	switch {
-	case free <= 0 || len(open) == 0:
-		return nil
-	case len(open) > 1 && w.weighted():
-		return w.weightedShares(free, open)
-	case len(open) > 1 && open[0].empty:
-		// Refill only its own slots. A queue at its concurrency limit can settle
-		// in every commit, and would leave the others unused forever.
-		n := min(settles(ready, open[0]), free)
-		return append([]share{{open[0], n}}, w.shares(open[1:], ready, free-n)...)
-	}
-	return []share{{open[0], free}}
-}
-
-// weighted reports whether any queue has a weight.
-func (w *worker) weighted() bool {
-	return slices.ContainsFunc(w.sources, func(s *source) bool { return s.o.Weight > 0 })
-}
-
-func (s *source) weight() int { return max(s.o.Weight, 1) }
-
-// weightedShares assigns each free slot to a random source, by weight.
-func (w *worker) weightedShares(free int, open []*source) []share {
-	total := 0
-	for _, s := range open {
-		total += s.weight()
-	}
-	n := make([]int, len(open))
-	for range free {
-		// The duration serves as a plain integer here.
-		at := int(w.o.Random(time.Duration(total - 1)))
-		for i, s := range open {
-			at -= s.weight()
-			if at < 0 {
-				n[i]++
-				break
-			}
-		}
-	}
-	var shares []share
-	for i, s := range open {
-		if n[i] > 0 {
-			shares = append(shares, share{s, n[i]})
-		}
-	}
-	return shares
-}
-
-// settles counts the ready jobs of a source.
-func settles(ready []*claim, s *source) (n int) {
-	for _, m := range ready {
-		if m.source == s {
-			n++
-		}
-	}
-	return n
-}
-
-// claimed adds a job for each delivery of a claim.
+// claimed fills a slot for each delivery of a claim.
 func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	found := len(c.Deliveries) + len(c.Damaged)
-	s.source.claims.reset()
+	s.source.backoff.reset()
 	s.source.empty = found < s.n
-	w.claimedAt = w.now
-	s.source.fireAt = w.now.Add(fireAfter)
-	if found > 0 {
-		w.emptyWakeups = 0
-	}
+	s.source.fireAt = w.clock.now.Add(fireAfter)
+	w.waiter.noteClaim(found)
 	for _, d := range c.Damaged {
-		w.damaged(d)
+		w.events.damaged(d)
+		if w.untilIdle != nil {
+			w.untilIdle.noteDamage(d)
+		}
 	}
 	suspects := false
 	for _, d := range c.Deliveries {
-		m := &claim{source: s.source, d: d, claimed: began, leased: w.leasedSince(began)}
-		w.jobs = append(w.jobs, m)
-		w.emit(eventFor(EventClaimed, m), "")
-		m.suspect = w.isSuspect(m)
+		m := &claim{source: s.source, d: d, claimed: began, leased: w.clock.leasedSince(began)}
+		w.slots.add(m)
+		w.events.emit(eventFor(EventClaimed, m), "")
+		m.suspect = w.isolation.isSuspect(m)
 		suspects = suspects || m.suspect
 	}
 	if len(c.Deliveries) > 0 {
 		s.source.expectSuspect = suspects
+	}
+}
+
+// finishMore collects all waiting results, so that they share one commit.
+func (w *worker) finishMore() {
+	for {
+		select {
+		case r := <-w.runner.results:
+			w.finish(r.m, r.v)
+		default:
+			return
+		}
+	}
+}
+
+// finish records the result of a handler.
+func (w *worker) finish(m *claim, v verdict) {
+	m.elapsed = w.clock.now.Sub(m.started)
+	w.planner.timings.handled(m.elapsed)
+	if v.panicked {
+		e := eventFor(EventPanicked, m)
+		e.Err = v.err
+		e.Elapsed = m.elapsed
+		w.events.emit(e, v.cause)
+	}
+	w.isolation.survived(m, v)
+	if w.untilIdle != nil {
+		w.untilIdle.noteSnooze(m, v)
+	}
+	if v.action == ActionUnhandled {
+		m.source.yieldUntil = w.clock.now.Add(yieldPeriod)
+	}
+	if m.abandoned || m.lost != nil && !v.hasPause() {
+		w.slots.drop(m, v)
+		return
+	}
+	m.running = false
+	m.settleAs(v, w.o.Random)
+	for _, other := range w.slots.claims {
+		if other.held {
+			w.slots.releaseIfPaused(other)
+		}
+	}
+}
+
+// batchCommitted handles the outcomes of a successful batch.
+func (w *worker) batchCommitted(b *batch, outcomes []queue.Applied, began mark) {
+	w.settler.batchCommitted()
+	found := 0
+	for _, o := range outcomes[b.firstClaim:] {
+		found += len(o.Claimed.Deliveries) + len(o.Claimed.Damaged)
+	}
+	if len(b.ready)+found > 0 { // else nothing was committed
+		w.planner.timings.committed(w.clock.now.Sub(began.at))
+	}
+	for i, m := range b.ready {
+		w.settler.settled(m, outcomes[b.settlement[i]].Returned)
+	}
+	if len(b.shares) == 0 {
+		return
+	}
+	w.planner.raiseClaimLimit()
+	w.isolation.endPause()
+	w.finishMore() // a handler may have asked for a pause
+	first := len(w.slots.claims)
+	for i, s := range b.shares {
+		w.claimed(s, outcomes[b.firstClaim+i].Claimed, began)
+	}
+	w.dispatch(w.slots.claims[first:])
+}
+
+// batchFailed handles a failed or uncertain batch.
+func (w *worker) batchFailed(b *batch, err error) {
+	if errors.Is(err, queue.ErrUncertain) {
+		for _, m := range b.ready {
+			m.uncertain = true
+		}
+	}
+	var refused *queue.UpdateError
+	at := -1
+	if errors.As(err, &refused) {
+		at = refused.Index
+	}
+	if w.planner.split(b, err) {
+		return
+	}
+	switch {
+	case at >= 0 && at < b.firstClaim:
+		// The next iteration retries the rest of the batch.
+		b.refuse(w.settler, at, refused.Err)
+	case at >= b.firstClaim && at < len(b.changes):
+		s := b.shares[at-b.firstClaim].source
+		w.failures.record("claim", &s.backoff, err)
+	case len(b.shares) > 0:
+		if cancelledBy(w.shutdown.claimCtx, err) {
+			return
+		}
+		for _, s := range b.shares {
+			w.failures.record("claim", &s.source.backoff, err)
+		}
+	case refusedAs(err, queue.ErrTooLarge), refusedAs(err, queue.ErrFull) && b.ready[0].verdict.addsData():
+		w.settler.refuse(b.ready[0], err) // split has left no other message in the batch
+	case !cancelledBy(w.shutdown.settleCtx, err):
+		w.settler.batchFailed(b.ready, err)
+	}
+}
+
+// dispatch starts the messages that one commit has claimed. If there are
+// suspects, it holds the first and releases all other messages.
+func (w *worker) dispatch(claims []*claim) {
+	first := slices.IndexFunc(claims, func(m *claim) bool { return m.suspect })
+	for i, m := range claims {
+		switch {
+		case w.shutdown.phase != running:
+			w.slots.release(m, ErrDraining)
+		case w.slots.releaseIfPaused(m):
+		case w.untilIdle != nil && w.untilIdle.snoozeAgain(m):
+		case first < 0:
+			w.runner.start(m)
+		case i != first:
+			w.slots.release(m, errSuspect)
+		default:
+			w.isolation.hold(m)
+		}
 	}
 }

@@ -1,13 +1,67 @@
 package worker
 
 import (
+	"cmp"
+	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"time"
 
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
+
+// A reporter passes events to the log and to Options.Observe.
+type reporter struct {
+	clock   *clock
+	ctx     context.Context // for the logger; never cancelled
+	logger  *slog.Logger
+	observe func(Event) // may be nil
+
+	repeats repeats
+}
+
+// emit logs an event and passes it to the observer. It recovers from a panic in
+// either.
+func (r *reporter) emit(e Event, cause string) {
+	r.guard("log", func() {
+		level := e.level()
+		if r.repeats.repeated(e, r.clock.now) {
+			level = slog.LevelDebug
+		}
+		if r.logger.Enabled(r.ctx, level) { // skip building attributes for debug events
+			r.logger.LogAttrs(r.ctx, level, "worker: "+cmp.Or(logMessages[e.Kind], string(e.Kind)), e.attrs(cause)...)
+		}
+	})
+	if r.observe != nil {
+		r.guard("observer", func() { r.observe(e) })
+	}
+}
+
+func (r *reporter) guard(what string, f func()) {
+	defer func() {
+		if value := recover(); value != nil && what != "log" {
+			r.guard("log", func() { r.logger.Error("worker: the "+what+" panicked", "panic", value) })
+		}
+	}()
+	f()
+}
+
+// damaged reports a message that a claim failed.
+func (r *reporter) damaged(d *queue.DamagedError) {
+	r.emit(Event{Kind: EventDamaged, Queue: d.Queue, ID: d.ID, FailedName: d.FailedName, Err: d}, "")
+}
+
+func (r *reporter) logCollection(freed int64, err error) {
+	r.guard("log", func() {
+		if err != nil {
+			r.logger.WarnContext(r.ctx, "worker: could not free disk space", "error", err)
+		} else {
+			r.logger.InfoContext(r.ctx, "worker: freed disk space", "bytes", freed)
+		}
+	})
+}
 
 // Some events repeat for as long as a fault lasts. The worker logs them at
 // their own level at doubling intervals, and at debug level in between.
