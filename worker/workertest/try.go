@@ -43,13 +43,14 @@ type Report struct {
 // worker.ActionFail if it reaches MaxFailures.
 //
 // To simulate shutdown or Store.Cancel, cancel ctx with the cause
-// [worker.ErrDraining] or [worker.ErrCancelled]. For bad options or a value that
-// cannot be encoded, Try reports worker.ActionFail and queue.ErrInvalid without
-// calling the handler.
+// [worker.ErrDraining] or [worker.ErrCancelled].
+//
+// Bad options, a nil handler and a value that cannot be encoded are mistakes in
+// the test. Try then panics with an error that wraps queue.ErrInvalid.
 func Try[T any](ctx context.Context, h worker.Handler[T], value T, o TryOptions) Report {
 	payload, err := rules.EncodeValue(value)
 	if err != nil {
-		return refused(fmt.Errorf("%w: %w", queue.ErrInvalidPayload, err))
+		panic(fmt.Errorf("workertest.Try: %w: %w", queue.ErrInvalidPayload, err))
 	}
 	d := withDefaults(o.Delivery)
 	d.Payload = payload
@@ -57,14 +58,9 @@ func Try[T any](ctx context.Context, h worker.Handler[T], value T, o TryOptions)
 	host := &recorder{children: o.Children, checkpoint: d.Checkpoint}
 	settlement, err := worker.RunAttempt(ctx, host, d, h, o.Options)
 	if err != nil {
-		return refused(err)
+		panic(fmt.Errorf("workertest.Try: %w", err))
 	}
 	return host.report(settlement)
-}
-
-// refused returns the report for invalid arguments.
-func refused(err error) Report {
-	return Report{Settlement: worker.Settlement{Action: worker.ActionFail, Cause: rules.CutError(err.Error()), Err: err}}
 }
 
 // A recorder is a worker.Host that keeps what it is given in memory.

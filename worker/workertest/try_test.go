@@ -2,7 +2,6 @@ package workertest
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"testing"
@@ -64,20 +63,29 @@ func TestTryDeliveryDefaults(t *testing.T) {
 	}
 }
 
-func TestTryRefusals(t *testing.T) {
-	never := func(context.Context, *worker.Job[json.RawMessage]) error { panic("called") }
+// A report of ActionFail would pass a test that expects its handler to fail.
+func TestTryPanicsOnInvalidArguments(t *testing.T) {
+	succeed := func(context.Context, *worker.Job[any]) error { return nil }
 	for _, c := range []struct {
-		name string
-		got  Report
+		name  string
+		h     worker.Handler[any]
+		value any
+		o     worker.Options
 	}{
-		{"no handler", Try(t.Context(), nil, 1, TryOptions{})},
-		{"a negative timeout", Try(t.Context(), never, nil, TryOptions{Options: worker.Options{Timeout: -1}})},
-		{"an inconsistent retry policy", Try(t.Context(), never, nil, TryOptions{Options: worker.Options{Retry: worker.RetryPolicy{Base: time.Minute, Max: time.Second}}})},
-		{"a value that does not encode", Try(t.Context(), func(context.Context, *worker.Job[any]) error { panic("called") }, any(func() {}), TryOptions{})},
+		{name: "no handler"},
+		{name: "a negative timeout", h: succeed, o: worker.Options{Timeout: -1}},
+		{name: "an inconsistent retry policy", h: succeed, o: worker.Options{Retry: worker.RetryPolicy{Base: time.Minute, Max: time.Second}}},
+		{name: "nil middleware", h: succeed, o: worker.Options{Middleware: []worker.Middleware{nil}}},
+		{name: "a value that does not encode", h: succeed, value: func() {}},
 	} {
-		if c.got.Action != worker.ActionFail || !errors.Is(c.got.Err, queue.ErrInvalid) || c.got.Cause == "" || c.got.Panicked {
-			t.Errorf("%s: got %+v, want a failure that is ErrInvalid", c.name, c.got)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			defer func() {
+				if err, _ := recover().(error); !errors.Is(err, queue.ErrInvalid) {
+					t.Errorf("got %v, want a panic with ErrInvalid", err)
+				}
+			}()
+			Try(t.Context(), c.h, c.value, TryOptions{Options: c.o})
+		})
 	}
 }
 
