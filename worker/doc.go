@@ -55,6 +55,6 @@
 //
 // job.go, handler.go and step.go are what a handler sees. attempt.go runs one,
 // and verdict.go turns its error into a settlement. worker.go lists the parts of
-// the loop, each of which has its own file. loop.go is the loop itself, and
+// the loop, each a type with one job. loop.go is the loop itself, and
 // work.go follows a batch from its claims to its settlements.
 package worker
