@@ -156,7 +156,7 @@ func TestRefusedUpgradeChangesNothing(t *testing.T) {
 		want      error
 	}{
 		"NoUpgrade":         {laterSchema(), Options{NoUpgrade: true}, "mode=rw", queue.ErrVersion},
-		"read-only":         {laterSchema(), Options{}, "mode=ro", queue.ErrVersion},
+		"read-only":         {laterSchema(), Options{}, "mode=ro", queue.ErrReadOnly},
 		"failing migration": {append(laterSchema(), "INSERT INTO holdfast_queues (name) VALUES ('q')"), Options{}, "mode=rw", queue.ErrCorrupt},
 		"incomplete result": {append(laterSchema(), "DROP INDEX holdfast_by_key"), Options{}, "mode=rw", queue.ErrCorrupt},
 	} {
@@ -165,7 +165,14 @@ func TestRefusedUpgradeChangesNothing(t *testing.T) {
 			before := filesBeside(t, path)
 			db := openSQL(t, path, c.parameter)
 			c.options.BusyTimeout = -1
-			wantError(t, errOf(openSchema(t.Context(), db, &c.options, mustExist, c.schema)), c.want)
+			s, err := openSchema(t.Context(), db, &c.options, mustExist, c.schema)
+			if c.want != queue.ErrCorrupt { // the store opens, for reading
+				must(t, err)
+				wantIDs(t, s, "a")
+				err = s.add("b")
+				must(t, s.Close())
+			}
+			wantError(t, err, c.want)
 			must(t, db.Close())
 			after := filesBeside(t, path)
 			maps.DeleteFunc(after, func(_, content string) bool { return content == "" }) // a reader leaves an empty log

@@ -28,7 +28,8 @@ import (
 //
 // Open upgrades the schema of an earlier release in one transaction, which is
 // durable on nil. From then on, all calls of programs of that release return
-// queue.ErrVersion. See [Options.NoUpgrade].
+// queue.ErrVersion. A read-only connection reads that schema as it is; see also
+// [Options.NoUpgrade].
 func Open(ctx context.Context, db *sql.DB, o *Options) (*Store, error) {
 	return open(ctx, db, o, mustExist)
 }
@@ -115,12 +116,10 @@ func (db *database) start(ctx context.Context, mode openMode) error {
 	if err := db.log.adopt(l, true); err != nil {
 		return err
 	}
-	if version != db.schema.Version() {
+	if version == 0 || version < db.schema.Version() && !db.options.NoUpgrade {
 		err := l.transact("BEGIN IMMEDIATE", func() error { return db.migrate(ctx, l.conn, mode) })
-		if errors.Is(err, queue.ErrReadOnly) && version != 0 {
-			return fmt.Errorf("%w: %w", db.schema.Require(version), err)
-		}
-		if err != nil {
+		onlyReads := version != 0 && errors.Is(err, queue.ErrReadOnly) // which needs no upgrade
+		if err != nil && !onlyReads {
 			return err
 		}
 	}
@@ -160,8 +159,7 @@ func (db *database) locate(c *conn) error {
 }
 
 // inspect returns the schema version of the store, or 0 if there is none. It
-// returns an error if mode or the options forbid what it finds. If the version is
-// the current one, it reads the store's ID.
+// reads the store's ID, and returns an error if mode forbids what it finds.
 func (db *database) inspect(c *conn, mode openMode) (version int64, err error) {
 	version, err = tables.StoredVersion(c)
 	switch {
@@ -180,10 +178,10 @@ func (db *database) inspect(c *conn, mode openMode) (version int64, err error) {
 		return 0, queue.ErrExists
 	case version == db.schema.Version():
 		return version, db.identify(c)
-	case db.options.NoUpgrade:
-		return 0, db.schema.Require(version)
 	}
-	return version, nil
+	header, err := tables.ReadHeader(c)
+	db.id = header.ID
+	return version, err
 }
 
 // identify checks that a store of the current version is complete, and reads its ID.

@@ -41,8 +41,9 @@ type Options struct {
 	// testing/synctest bubble, which cannot wait for file events.
 	PollInterval time.Duration
 
-	// NoUpgrade makes opening a store with the schema of an earlier release return
-	// queue.ErrVersion. Set it in a tool that must not stop the programs of that
+	// NoUpgrade leaves the schema of an earlier release as it is. Such a store can
+	// be read, and a change returns queue.ErrVersion until another handle has
+	// upgraded it. Set it in a tool that must not stop the programs of that
 	// release. False: opening upgrades the schema.
 	NoUpgrade bool
 

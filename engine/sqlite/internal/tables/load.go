@@ -18,35 +18,37 @@ type Tables struct {
 	Header
 
 	conn     Conn
+	schema   Schema
 	mark     string   // see Mark
 	old, new []column // scratch space for Save
 	args     []any
 }
 
-// Open reads the header in c's transaction and requires the version of s. It
-// returns cached, the tables of an earlier transaction, if nobody has committed
-// since. cached may be nil.
+// Open reads the header in c's transaction. It returns cached, the tables of an
+// earlier transaction, if nobody has committed since. cached may be nil. Tables
+// with an earlier version than that of s can be read, but not saved.
 func (s Schema) Open(c Conn, cached *Tables) (*Tables, error) {
 	header, err := ReadHeader(c)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Require(header.Version); err != nil {
+	if err := s.Supports(header.Version); err != nil {
 		return nil, err
 	}
 	t := cached
 	if t == nil || t.Header != header {
-		t = &Tables{Header: header}
+		t = &Tables{Header: header, schema: s}
 	}
 	t.conn = c
-	t.Source = source{c, &t.Header}
+	t.Source = source{c, &t.Header, header.Version < s.Version()}
 	return t, nil
 }
 
 // source implements overlaySource.
 type source struct {
-	conn   Conn
-	header *Header
+	conn    Conn
+	header  *Header
+	earlier bool // the schema is that of an earlier release
 }
 
 func (s source) Load(from, to string, limit int, add func(string, any)) (end string, err error) {
@@ -68,12 +70,20 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 		}
 		return r.end, nil
 	}
+	query := r.load
+	if s.earlier && r.table != nil {
+		list, err := r.table.selectList(s.conn)
+		if err != nil {
+			return "", err
+		}
+		query = "SELECT " + list + r.loadFrom
+	}
 	var last string
 	var record any
 	var invalid error
 	row := r.newRow()
 	end = r.end
-	err = s.conn.Query(r.load, r.bound(from), values(nil, row.columns(nil)), func() bool {
+	err = s.conn.Query(query, r.bound(from), values(nil, row.columns(nil)), func() bool {
 		key := row.key()
 		if key != last && record != nil {
 			add(last, record)

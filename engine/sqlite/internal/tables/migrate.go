@@ -54,7 +54,7 @@ func (s Schema) Require(version int64) error {
 	if err := s.Supports(version); err != nil || version == s.Version() {
 		return err
 	}
-	return fmt.Errorf("schema version %d needs an upgrade to %d; open the store for writing once, or use the release that wrote it: %w",
+	return fmt.Errorf("schema version %d needs an upgrade to %d; open the store for writing, or use the release that wrote it: %w",
 		version, s.Version(), queue.ErrVersion)
 }
 

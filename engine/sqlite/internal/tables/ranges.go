@@ -15,6 +15,7 @@ type keyRange struct {
 	table       *table // nil for an index
 	value       string // the column that an index entry points to
 	load, count string
+	loadFrom    string // load without its SELECT list
 }
 
 // These records are columns of the header.
@@ -104,7 +105,8 @@ func newRange(name, source, value string, t *table, fields []field) keyRange {
 	r := keyRange{start: name + " ", end: name + "!", fields: fields, table: t, value: value}
 	key := join(newIndexRow(&r).columns(nil)[:len(fields)], "", ", ")
 	marks := placeholders(len(fields))
-	r.load = fmt.Sprintf("SELECT %s FROM %s (%s) >= (%s) ORDER BY %[3]s", join(r.newRow().columns(nil), "", ", "), source, key, marks)
+	r.loadFrom = fmt.Sprintf(" FROM %s (%s) >= (%s) ORDER BY %[2]s", source, key, marks)
+	r.load = "SELECT " + join(r.newRow().columns(nil), "", ", ") + r.loadFrom
 	r.count = fmt.Sprintf("SELECT count(*) FROM %s (%s) >= (%s) AND (%[2]s) < (%[3]s)", source, key, marks)
 	return r
 }

@@ -13,6 +13,9 @@ import (
 // Save writes the buffered changes and the header as the next revision. After
 // an error, or if the commit fails, t must not be used again.
 func (t *Tables) Save() error {
+	if err := t.schema.Require(t.Version); err != nil {
+		return err
+	}
 	changes, err := t.Flush(func(key string) bool {
 		r := rangeFrom(key)
 		return r.table != nil || key <= r.start // not an index entry
@@ -42,6 +45,9 @@ func (t *Tables) Save() error {
 // nothing if a rollback has removed the name, and Save returns queue.ErrCorrupt.
 // A name that is committed by accident is harmless.
 func (t *Tables) Mark(name string) error {
+	if err := t.schema.Require(t.Version); err != nil {
+		return err
+	}
 	t.mark = name
 	_, err := t.conn.Exec("UPDATE holdfast_store SET writers = writers || ' ' || ? || '@' || (revision + 1)", &t.mark)
 	return err

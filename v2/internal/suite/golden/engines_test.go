@@ -18,6 +18,7 @@ import (
 
 	_ "github.com/ncruces/go-sqlite3/driver"
 
+	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
@@ -64,11 +65,15 @@ var smallSegments = index.Config{BufferBytes: 3000, MaxBufferBytes: 6000, BlockB
 
 // open opens or creates a store of any engine on a test clock.
 func open(t *testing.T, url string, c *testClock) queue.Store {
+	return openWith(t, url, c, sqlite.Options{})
+}
+
+func openWith(t *testing.T, url string, c *testClock, database sqlite.Options) queue.Store {
 	ctx := clock.WithWall(t.Context(), c.wall)
 	ctx = clock.WithReader(ctx, func() clock.Reading { return clock.Reading(c.Instant) })
 	o := storetest.Options(seam.Options{Clock: c, Index: smallSegments})
 	holders := storetest.OwnHolders(&o)
-	s := must(storeurl.OpenOrCreate(ctx, url, &storeurl.Options{File: o}))
+	s := must(storeurl.OpenOrCreate(ctx, url, &storeurl.Options{File: o, SQLite: &database}))
 	t.Cleanup(func() {
 		check(s.Close())
 		holders.CloseAll()

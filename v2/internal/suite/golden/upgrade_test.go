@@ -3,7 +3,6 @@
 package golden
 
 import (
-	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,17 +36,10 @@ func TestOnlyAWriteUpgrades(t *testing.T) {
 				salvageAll(t, url)
 				wantVersion("a salvage", saved)
 
-				if e.name == "sqlite" && saved != current { // it reads only the current schema
-					_, err := storeurl.Open(ctx, url, &storeurl.Options{SQLite: &sqlite.Options{NoUpgrade: true}})
-					if !errors.Is(err, queue.ErrVersion) {
-						t.Errorf("opening with NoUpgrade: got %v", err)
-					}
-				} else {
-					reader := open(t, url, c)
-					verify(t, reader)
-					contentOf(t, reader)
-					defer func() { must(reader.Show(ctx, "new", "a")) }() // it follows the upgrade
-				}
+				reader := openWith(t, url, c, sqlite.Options{NoUpgrade: true})
+				verify(t, reader)
+				contentOf(t, reader)
+				defer func() { must(reader.Show(ctx, "new", "a")) }() // it follows the upgrade
 				wantVersion("reading", saved)
 
 				s := open(t, url, c)
