@@ -86,7 +86,12 @@ func creator(t *testing.T, engine string) func() store {
 
 func forEngines(t *testing.T, test func(t *testing.T, create func() store)) {
 	for _, engine := range engines {
-		t.Run(engine, func(t *testing.T) { test(t, creator(t, engine)) })
+		t.Run(engine, func(t *testing.T) {
+			if engine == "sqlite" || engine == "redis" {
+				testrun.Sample(t, 3)
+			}
+			test(t, creator(t, engine))
+		})
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -107,6 +108,7 @@ func TestFaultsAreTyped(t *testing.T) {
 	for _, c := range faultCalls {
 		for _, route := range bothRoutes {
 			t.Run(fmt.Sprintf("%s/%v", c.name, route), func(t *testing.T) {
+				testrun.Sample(t, 2)
 				t.Parallel()
 				for i, errno := range faultErrnos {
 					if raceDetector() && i > 0 {

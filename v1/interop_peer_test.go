@@ -77,6 +77,7 @@ func interopCommand(t testing.TB) *exec.Cmd {
 
 // interopNode finds the package and a Node that is new enough for it.
 func interopNode(t testing.TB) (dir, node string) {
+	testrun.NeedFull(t, "starts Node hundreds of times")
 	t.Helper()
 	if raceDetector() {
 		t.Skip("runs mostly in Node, so the race detector adds nothing")

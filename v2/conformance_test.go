@@ -13,12 +13,12 @@ import (
 	"example.com/holdfast/v2/internal/storetest"
 )
 
-func TestConformance(t *testing.T) { runConformance(t, index.DefaultConfig, 2) }
+func TestConformance(t *testing.T) { runConformance(t, index.DefaultConfig, 3) }
 
 func TestConformanceWithTinyIndex(t *testing.T) {
 	config := index.TinyConfig
 	config.SegmentBytes = 16 << 10 // or the large cases would sync thousands of files
-	runConformance(t, config, 4)
+	runConformance(t, config, 10)
 }
 
 func runConformance(t *testing.T, config index.Config, oneIn uint32) {

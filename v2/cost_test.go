@@ -46,6 +46,7 @@ func TestWriteCostIsFlat(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			testrun.Sample(t, 4)
 			t.Parallel()
 			ctx, d := t.Context(), storetest.NewDisk()
 			s, err := holdfast.Create(ctx, simDir, storetest.SimOptions(d.Process()))

@@ -20,7 +20,7 @@ import (
 
 // After any history, workers can finish every message, and nothing stays behind.
 func TestDrain(t *testing.T) {
-	seed, runs := testrun.Seed(t)&^1, 3
+	seed, runs := testrun.Seed(t)&^1, testrun.Size(1, 3)
 	if testrun.Exhaustive() {
 		runs = 200
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/clock"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/redistest"
@@ -64,7 +65,8 @@ func TestConformanceWithoutFunctions(t *testing.T) {
 }
 
 func TestWorker(t *testing.T) {
-	conformance.RunWorker(t, conformance.Sampled(3, engineOn(startServer(t))))
+	testrun.NeedFull(t, "repeats the memory engine's test")
+	conformance.RunWorker(t, engineOn(startServer(t)))
 }
 
 func engineOn(server *redistest.Server) func(*testing.T) conformance.Engine {

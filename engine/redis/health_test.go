@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
 )
@@ -84,6 +85,7 @@ func TestReplicatedHealthWarnsIfNoReplicaIsRequired(t *testing.T) {
 
 // The first health check, which has to connect, comes after the Sentinels' end.
 func TestReplicatedHealthWithoutSentinels(t *testing.T) {
+	testrun.NeedFull(t, "starts several servers")
 	t.Parallel()
 	g := redistest.StartSentinel(t, redistest.Options{DownAfter: time.Hour})
 	f := &fixture{t: t, server: g.Nodes[0]}

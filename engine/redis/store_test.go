@@ -348,6 +348,7 @@ func TestLargestNumbers(t *testing.T) {
 }
 
 func TestCallLimits(t *testing.T) {
+	testrun.NeedFull(t, "sends calls of the largest size")
 	f, ctx := newFixture(t, startServer(t)), t.Context()
 	small := slices.Repeat([]queue.Message{put("q", "").Message}, MaxBatch+1)
 	large := slices.Repeat([]queue.Message{{Payload: bytes.Repeat([]byte("1"), MaxCallBytes/16)}}, 17)
@@ -458,6 +459,7 @@ func TestInterruptedRemovalResumes(t *testing.T) {
 }
 
 func TestScriptStopsAtWorkLimit(t *testing.T) {
+	testrun.NeedFull(t, "sends calls of the largest size")
 	f := newFixture(t, startServer(t))
 	var batch []*request
 	out := make([][]queue.Enqueued, 2)

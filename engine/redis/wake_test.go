@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
@@ -407,6 +408,7 @@ func TestSameNameInAnotherDatabase(t *testing.T) {
 }
 
 func TestReplicatedWaitersFollowAClusterFailover(t *testing.T) {
+	testrun.NeedFull(t, "starts several servers")
 	t.Parallel()
 	g := redistest.StartCluster(t, redistest.Options{DownAfter: time.Minute})
 	f := &fleet{t: t, url: g.URL("s")}

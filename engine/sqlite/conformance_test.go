@@ -21,7 +21,10 @@ func TestConformance(t *testing.T) {
 	}))
 }
 
-func TestWorker(t *testing.T) { conformance.RunWorker(t, conformance.Sampled(3, openEngine)) }
+func TestWorker(t *testing.T) {
+	testrun.NeedFull(t, "repeats the memory engine's test")
+	conformance.RunWorker(t, openEngine)
+}
 
 func openEngine(t *testing.T) conformance.Engine {
 	clock := history.NewClock()

@@ -15,6 +15,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/driver"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
@@ -72,6 +73,7 @@ func TestCostIsFlat(t *testing.T) {
 		"failed":     {settle: func(r queue.Receipt) queue.Change { return queue.FailChange{Receipt: r} }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			testrun.Sample(t, 4)
 			cost := func(backlog int) int {
 				ctx, clock := t.Context(), history.NewClock()
 				o := &Options{Now: clock.Now}

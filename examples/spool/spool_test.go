@@ -86,6 +86,7 @@ func TestOnlyPermanentErrorsFail(t *testing.T) {
 }
 
 func TestLongOutage(t *testing.T) {
+	testrun.NeedFull(t, "runs the example for many rounds")
 	var requests atomic.Int64
 	c := drain(t, setUp(t, []string{"a"}, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body) // or curl waits a second for 100 Continue

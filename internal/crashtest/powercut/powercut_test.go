@@ -89,6 +89,7 @@ func (e manifestRecorder) apply(o op) error {
 // where a file fsync flushes the device's cache, and be lost where it does not.
 // The other phases are only reported; see docs/internals/power-cuts.md.
 func TestSQLite(t *testing.T) {
+	testrun.NeedFull(t, "tests plain SQLite, for comparison")
 	onEach(t, filesystems(), func(t *testing.T, k mount.Kind) {
 		mount.NeedTool(t, "sqlite3")
 		want := wantIntact

@@ -115,6 +115,9 @@ func TestBadGoBlocksAreCaught(t *testing.T) {
 		"program":     "package main\nfunc main() { fmt.Println() }",
 		"test":        "\nfunc TestIt(t *testing.T) { t.Error() }",
 	} {
+		if name != "statement" && !testrun.Full() {
+			continue
+		}
 		err := testGoBlocks(t, []page{pageWith("go", code)})
 		if err == nil || !strings.Contains(err.Error(), "page.md:3") {
 			t.Errorf("%s: got %v, want an error at page.md:3", name, err)

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 var prints = regexp.MustCompile(`(?m)^(.*) # prints (.*)$`)
@@ -59,7 +61,10 @@ func TestShellBlocks(t *testing.T) {
 	check(t, runGo(t, "run", "-exec", "cp", "example.com/holdfast/cmd/holdfast", bin))
 	for _, p := range readPages(t, ".") {
 		if slices.ContainsFunc(p.blocks, block.isScript) {
-			t.Run(p.name, func(t *testing.T) { check(t, runScript(t, bin, p)) })
+			t.Run(p.name, func(t *testing.T) {
+				testrun.Sample(t, 3)
+				check(t, runScript(t, bin, p))
+			})
 		}
 	}
 	t.Run("bad blocks are caught", func(t *testing.T) {

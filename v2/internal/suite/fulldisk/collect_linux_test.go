@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/mount"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -23,6 +24,9 @@ func TestWorkerCollectsUnderPressure(t *testing.T) {
 	inodes.Name, inodes.Options = "inodes", "size=32m,nr_inodes=128,mode=755"
 	sizes := map[string]int{"bytes": 500_000, "inodes": 10}
 	storetest.OnFilesystems(t, []mount.Kind{bytes, inodes}, func(t *testing.T, k mount.Kind) {
+		if k.Name == "bytes" {
+			testrun.NeedFull(t, "writes 100 MB")
+		}
 		dir := filepath.Join(mount.NewWorkspace(t).Mount(k).Dir, "store")
 		producer, err := holdfast.Create(t.Context(), dir, nil)
 		mustDo(t, err)

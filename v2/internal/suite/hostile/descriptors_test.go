@@ -32,6 +32,7 @@ func TestDescriptorsRunOut(t *testing.T) {
 	t.Parallel()
 	for _, act := range descriptorCalls {
 		t.Run(act.name, func(t *testing.T) {
+			testrun.Sample(t, 3)
 			t.Parallel()
 			dir := t.TempDir()
 			lines, err := testrun.StartRole(t, "short of descriptors", act.name, dir).Rest()

@@ -283,7 +283,7 @@ func TestChaos(t *testing.T) {
 		ids = append(ids, m.ID)
 	}
 	rounds := *chaosRounds
-	if testing.Short() || testrun.RaceDetector() {
+	if !testrun.Full() || testing.Short() || testrun.RaceDetector() {
 		rounds = min(rounds, 15)
 	}
 	for range rounds {

@@ -136,7 +136,7 @@ func TestKillAtRandom(t *testing.T) {
 	if !testrun.Exhaustive() {
 		rounds = max(1, rounds/4)
 	}
-	if testing.Short() {
+	if !testrun.Full() || testing.Short() {
 		rounds = min(rounds, 3)
 	}
 	// A round may end before its first commit, so add rounds until the kills

@@ -36,7 +36,7 @@ func TestScripts(t *testing.T) {
 			for _, file := range files {
 				t.Run(engine+"-"+filepath.Base(file), func(t *testing.T) {
 					if dir == "all" && engine != "file" {
-						testrun.Sample(t, 8)
+						testrun.Sample(t, 16)
 					}
 					t.Parallel()
 					run(t, engine, file)

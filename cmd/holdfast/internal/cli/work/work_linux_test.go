@@ -34,6 +34,9 @@ func TestWorkEnvironments(t *testing.T) {
 		{"inherited variable", false, `HOLDFAST_ID=outer "$@"`, `! grep -qa ID=outer /proc/$$/environ`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.script == daemon {
+				testrun.NeedFull(t, "probes four million process IDs")
+			}
 			if c.namespaces && exec.Command("unshare", "-Urpf", "--mount-proc", "true").Run() != nil {
 				testrun.Skip(t, "unshare cannot create user and PID namespaces")
 			}
