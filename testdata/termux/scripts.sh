@@ -30,4 +30,4 @@ test "$(holdfast work q --until-idle -- sh -c 'echo $HOLDFAST_ATTEMPT')" = 1
 holdfast enqueue q 1
 script job '#!/bin/sh' 'holdfast step one -- echo "$HOLDFAST_STEPS"'
 env -u TMPDIR holdfast work q --until-idle --max-failures 1 -- ./job >out
-has ":$PREFIX/tmp/holdfast-socket-" out
+has ":$PREFIX/tmp/.holdfast-socket-" out

@@ -12,9 +12,10 @@ import (
 	"syscall"
 )
 
-// A socket's path is PARENT/holdfast-socket-RANDOM/socket.
+// A socket's path is PARENT/.holdfast-socket-RANDOM/socket. The dot keeps it out
+// of a job's "rm -r $TMPDIR/*".
 const (
-	namePrefix = "holdfast-socket-"
+	namePrefix = ".holdfast-socket-"
 	socketName = "socket"
 )
 
@@ -36,6 +37,9 @@ func createDirectory(parent string) (*directory, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := overrideUmask(path); err != nil {
+		return nil, errors.Join(err, os.Remove(path))
+	}
 	dir, err := openDirectory(path)
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(path))
@@ -45,6 +49,16 @@ func createDirectory(parent string) (*directory, error) {
 		return nil, err
 	}
 	return dir, nil
+}
+
+// overrideUmask gives the owner of a new directory or socket any permissions that
+// the umask has taken away.
+func overrideUmask(path string) error {
+	info, err := os.Lstat(path)
+	if err != nil || info.Mode().Perm()&0o700 == 0o700 {
+		return err
+	}
+	return os.Chmod(path, 0o700)
 }
 
 // openDirectory refuses a symbolic link and a directory that is not private.
@@ -108,7 +122,8 @@ func (d *directory) remove() {
 // RemoveAbandoned deletes the sockets and directories that the current user's
 // killed listeners have left under parent. It skips what it cannot examine.
 func RemoveAbandoned(parent string) {
-	f, err := os.Open(parent)
+	// Without O_DIRECTORY, a FIFO that another user has put there would block.
+	f, err := os.OpenFile(parent, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if err != nil {
 		return
 	}

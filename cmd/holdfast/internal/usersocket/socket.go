@@ -62,7 +62,12 @@ func listenUnder(parent string) (*Listener, error) {
 		return nil, err
 	}
 	inner.SetUnlinkOnClose(false) // dir.remove does it
-	return &Listener{Address: filepath.Join(dir.Name(), socketName), inner: inner, dir: dir}, nil
+	l := &Listener{Address: filepath.Join(dir.Name(), socketName), inner: inner, dir: dir}
+	if err := overrideUmask(l.Address); err != nil {
+		l.Close()
+		return nil, err
+	}
+	return l, nil
 }
 
 // Accept returns the next connection that passes [CheckPeer], and closes the

@@ -130,6 +130,25 @@ func TestStepsWorkWithAnyTemporaryDirectory(t *testing.T) {
 	t.Run("missing", func(t *testing.T) {
 		wantStepRuns(t, startWaitingJob(t, filepath.Join(long, "missing")).steps)
 	})
+	t.Run("a FIFO", func(t *testing.T) {
+		fifo := filepath.Join(t.TempDir(), "fifo")
+		check(t, syscall.Mkfifo(fifo, 0o666))
+		wantStepRuns(t, startWaitingJob(t, fifo).steps)
+	})
+	t.Run("umask 0777", func(t *testing.T) {
+		tmp := t.TempDir()
+		defer syscall.Umask(syscall.Umask(0o777))
+		l, err := usersocket.Listen([]string{tmp})
+		check(t, err)
+		defer l.Close()
+		for _, path := range []string{filepath.Dir(l.Address), l.Address} {
+			info, err := os.Lstat(path)
+			check(t, err)
+			if info.Mode().Perm() != 0o700 {
+				t.Errorf("%s has mode %v", path, info.Mode())
+			}
+		}
+	})
 	t.Run("unset under Termux", func(t *testing.T) {
 		env := map[string]string{"PREFIX": "/data/data/com.termux/files/usr"}
 		dirs := socketDirs(func(name string) string { return env[name] })
