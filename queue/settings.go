@@ -4,8 +4,8 @@ import (
 	"time"
 )
 
-// Settings apply to one queue in every process. The zero value is the default.
-// Durations are rounded up to milliseconds.
+// Settings apply to one queue in every process. Store.Status reports them, and
+// Store.Configure changes them. The zero value is the default.
 //
 // Claim enforces the limits by returning fewer messages or none, and WaitDue
 // sleeps while they allow none. Load ignores them but counts towards them.
@@ -29,29 +29,41 @@ type Settings struct {
 	// expired lease that is not reaped yet. Zero: no limit.
 	Concurrency int
 
-	// Rate limits the claimed messages in any period of length Per, including
-	// retries. A claim may count for up to Per/16 longer than that. Set both or
-	// neither. Zero: no limit.
-	Rate int
-	Per  time.Duration
+	// Rate limits the claimed messages, including retries. Zero: no limit.
+	Rate Rate
 
-	// These are like Concurrency, Rate and Per, for each group separately. They
-	// do not apply to messages without a group. Zero: no limit.
+	// These are like Concurrency and Rate, for each group separately. They do
+	// not apply to messages without a group. Zero: no limit.
 	GroupConcurrency int
-	GroupRate        int
-	GroupPer         time.Duration
+	GroupRate        Rate
 }
 
-// A Setting selects a part of [Settings] for [Store.Configure].
-type Setting string
+// A Rate allows Count claims in any period of length Per. A claim may count for
+// up to Per/16 longer than that. Set both fields, or neither for no limit.
+type Rate struct {
+	Count int
+	Per   time.Duration
+}
 
-// The settings that can be changed separately.
-const (
-	RetentionSetting   Setting = "retention"
-	MaxPendingSetting  Setting = "max_pending"
-	ConcurrencySetting Setting = "concurrency"
-	RateSetting        Setting = "rate" // Rate and Per
+// ConfigureOptions name the [Settings] that Store.Configure changes. A nil field
+// leaves its setting as it is, and a pointer to zero restores the default:
+//
+//	queue.ConfigureOptions{
+//		Concurrency: new(4),
+//		Rate:        &queue.Rate{Count: 30, Per: time.Second},
+//		MaxPending:  new(0), // remove the cap
+//	}
+//
+// Durations are rounded up to milliseconds.
+type ConfigureOptions struct {
+	Retention        *time.Duration
+	MaxPending       *int
+	Concurrency      *int
+	Rate             *Rate
+	GroupConcurrency *int
+	GroupRate        *Rate
 
-	GroupConcurrencySetting Setting = "group_concurrency"
-	GroupRateSetting        Setting = "group_rate" // GroupRate and GroupPer
-)
+	// FailedNamespace is the namespace for the queue's messages that fail from
+	// now on. Every queue starts with the default namespace, "".
+	FailedNamespace *string
+}

@@ -269,11 +269,13 @@ type Store interface {
 	// queue's limits. One that is already due is unchanged. Errors: ErrNotFound.
 	RunNow(ctx context.Context, ref Ref) error
 
-	// Configure replaces all the settings of a queue, or only the listed ones.
-	// Concurrent calls that list different settings do not undo each other.
-	// Status reports the settings. A change to the limits of groups applies at
-	// once, and then takes one more commit per 500 groups. Errors: *FieldError.
-	Configure(ctx context.Context, queue string, settings Settings, only ...Setting) error
+	// Configure changes the settings of a queue that o names, in one commit, and
+	// leaves the others as they are. So a program may call it at every start, and
+	// calls that name different settings do not undo each other. The queue need
+	// not exist yet. Status reports the settings. A change to the limits of groups
+	// applies at once, and then takes one more commit per 500 groups.
+	// Errors: *FieldError, ErrInvalidName.
+	Configure(ctx context.Context, queue string, o ConfigureOptions) error
 
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps
@@ -310,10 +312,6 @@ type Store interface {
 
 	// Resume ends a pause of any length. It is idempotent.
 	Resume(ctx context.Context, queue string, o ResumeOptions) error
-
-	// SetFailedNamespace sets the namespace for the queue's messages that fail
-	// from now on. Every queue starts with the default namespace, "".
-	SetFailedNamespace(ctx context.Context, queue, namespace string) error
 
 	// AcceptClock moves the store's creation time back to now, if it is later.
 	// Call it if the store was created while the clock was ahead: a clock that is

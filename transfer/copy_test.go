@@ -205,7 +205,7 @@ func TestCopyKeepsATimedPauseAndExceedsTheCap(t *testing.T) {
 		from, between, to := memory.New(nil), create(), memory.New(nil)
 		expiring := queue.Message{Payload: []byte("1"), TTL: 1000 * time.Hour}
 		must(from.EnqueueBatch(ctx, "mail", []queue.Message{expiring, expiring}))
-		check(from.Configure(ctx, "mail", queue.Settings{MaxPending: 1}))
+		check(from.Configure(ctx, "mail", queue.ConfigureOptions{MaxPending: new(1)}))
 		check(from.Pause(ctx, "mail", queue.PauseOptions{For: 1000 * time.Hour}))
 		must(copyStore(ctx, side(from), side(between), small))
 		must(copyStore(ctx, side(between), side(to), small))

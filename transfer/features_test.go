@@ -39,7 +39,7 @@ func fillFeatures(s store) (past queue.Ref) {
 		}
 		must(s.EnqueueFlow(ctx, f))
 	}
-	check(s.Configure(ctx, "jobs", queue.Settings{Retention: time.Hour}))
+	check(s.Configure(ctx, "jobs", queue.ConfigureOptions{Retention: new(time.Hour)}))
 	past = add("jobs", queue.Message{ID: "twice", Unique: "https://done"})
 	check(s.AckWithResult(ctx, claimID(s, "jobs", "twice"), []byte(`[ 9007199254740993,"<é>" ]`)))
 	add("jobs", queue.Message{ID: "twice"})
@@ -55,7 +55,7 @@ func fillFeatures(s store) (past queue.Ref) {
 	add("other", queue.Message{ID: "stopped"})
 	must(s.Cancel(ctx, claimID(s, "other", "stopped").Ref()))
 
-	check(s.Configure(ctx, "limited", queue.Settings{Rate: 2, Per: time.Hour, Concurrency: 5}))
+	check(s.Configure(ctx, "limited", queue.ConfigureOptions{Rate: &queue.Rate{Count: 2, Per: time.Hour}, Concurrency: new(5)}))
 	add("limited", queue.Message{})
 	check(s.Ack(ctx, must(s.Claim(ctx, "limited", queue.ClaimOptions{})).Deliveries[0].Receipt))
 	add("limited", queue.Message{ID: "low", Priority: 1, Unique: "live"})

@@ -102,7 +102,7 @@ func enqueue(s store, name, id, key string, delay time.Duration) {
 
 // fill adds messages in every state, and queues with every setting.
 func fill(s store) store {
-	check(s.Configure(ctx, "mail", queue.Settings{GroupConcurrency: 1, GroupRate: 2, GroupPer: time.Hour}))
+	check(s.Configure(ctx, "mail", queue.ConfigureOptions{GroupConcurrency: new(1), GroupRate: &queue.Rate{Count: 2, Per: time.Hour}}))
 	for i, group := range []string{"g 2", "g 2", "g 2", "g 1", "paused"} {
 		must(s.Enqueue(ctx, "mail", queue.Message{ID: fmt.Sprint("g", i), Group: group, Payload: []byte("1")}))
 	}
@@ -128,7 +128,7 @@ func fillUngrouped(s store) store {
 	must(s.Reap(ctx, queue.ReapOptions{Receipt: new(claimed("mail", "reaped", ""))}))
 	check(byname.Reprocess(ctx, s, must(s.Fail(ctx, claimed("mail", "again", ""), queue.FailOptions{Cause: "once"})), queue.ReprocessOptions{}))
 	for _, namespace := range []string{"", "", "aside"} {
-		check(s.SetFailedNamespace(ctx, "mail/out", namespace))
+		check(s.Configure(ctx, "mail/out", queue.ConfigureOptions{FailedNamespace: new(namespace)}))
 		must(s.Retry(ctx, claimed("mail/out", "bad", "k"), queue.RetryOptions{MaxFailures: 1, Cause: "bounced"}))
 	}
 	enqueue(s, "mail/out", "paused", "", 0)

@@ -277,7 +277,7 @@ func TestRestoreKeepsBackPressure(t *testing.T) {
 	for _, group := range []string{"timed", "indefinite"} {
 		mustEnqueue(t, s, "groups", queue.Message{ID: group, Payload: []byte("1"), Group: group})
 	}
-	mustDo(t, s.Configure(ctx, "capped", queue.Settings{MaxPending: 1}),
+	mustDo(t, s.Configure(ctx, "capped", queue.ConfigureOptions{MaxPending: new(1)}),
 		s.Pause(ctx, "timed", queue.PauseOptions{For: time.Hour}),
 		s.Pause(ctx, "groups", queue.PauseOptions{Group: "timed", For: time.Hour}),
 		s.Pause(ctx, "groups", queue.PauseOptions{Group: "indefinite"}))

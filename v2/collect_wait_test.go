@@ -121,7 +121,7 @@ func TestCollectionIsBoundedOnFullDisk(t *testing.T) {
 			storetest.WantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "a"), queue.ErrFull, "")
 		}},
 		"commits without garbage": {most: seconds/60 + 8, everySecond: func(t *testing.T, sc *wakeFixture, i int) {
-			mustDo(t, sc.SetFailedNamespace(t.Context(), "mail", fmt.Sprint("n", i)))
+			mustDo(t, sc.Configure(t.Context(), "mail", queue.ConfigureOptions{FailedNamespace: new(fmt.Sprint("n", i))}))
 		}},
 		"failing collections": {most: seconds/60 + 8, begin: func(t *testing.T, sc *wakeFixture, _ int) {
 			mustDo(t, sc.Pause(t.Context(), "mail", queue.PauseOptions{}))

@@ -59,7 +59,7 @@ func TestTicksAndLimitsAcrossProcesses(t *testing.T) {
 	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: storetest.FixedClock{At: storetest.Epoch}}))
 	ctx := t.Context()
 	mustDo(t, second(s.SetPeriodic(ctx, storetest.EveryMinute("ticks"))),
-		s.Configure(ctx, "rate", queue.Settings{Rate: 2, Per: time.Minute}), s.Configure(ctx, "slots", queue.Settings{Concurrency: 3}))
+		s.Configure(ctx, "rate", queue.ConfigureOptions{Rate: &queue.Rate{Count: 2, Per: time.Minute}}), s.Configure(ctx, "slots", queue.ConfigureOptions{Concurrency: new(3)}))
 	mustEnqueue(t, s, "rate", storetest.Smalls(20)...)
 	mustEnqueue(t, s, "slots", storetest.Smalls(20)...)
 	workers := []*testrun.Process{testrun.StartRole(t, "claim at", dir), testrun.StartRole(t, "claim at", dir), testrun.StartRole(t, "claim at", dir)}
@@ -88,7 +88,7 @@ func TestTicksAndLimitsAcrossProcesses(t *testing.T) {
 // Until a limit or a schedule allows a claim, a worker's calls write nothing and
 // WaitDue reads the store once.
 func TestLimitedWorkerIsIdle(t *testing.T) {
-	for name, limit := range map[string]queue.Settings{"rate": {Rate: 1, Per: time.Minute}, "concurrency": {Concurrency: 1}, "tick": {}} {
+	for name, limit := range map[string]queue.ConfigureOptions{"rate": {Rate: &queue.Rate{Count: 1, Per: time.Minute}}, "concurrency": {Concurrency: new(1)}, "tick": {}} {
 		t.Run(name, func(t *testing.T) {
 			withWakeFixture(t, *storetest.Options(seam.Options{PollOff: true}), func(t *testing.T, f *wakeFixture) {
 				ctx, other := t.Context(), f.other(t)
@@ -148,7 +148,7 @@ func TestResultsOnAFullDisk(t *testing.T) {
 	d, s := storetest.OnSmallDisk(t, 30)
 	ctx, clock := t.Context(), &manualClock{storetest.SimClock.At}
 	storetest.Inside(s).Options.Clock = clock
-	mustDo(t, s.Configure(ctx, "mail", queue.Settings{Retention: time.Minute}))
+	mustDo(t, s.Configure(ctx, "mail", queue.ConfigureOptions{Retention: new(time.Minute)}))
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 30})
 	d.SetFree(0)
 	n, result := 0, []byte(`"`+strings.Repeat("x", 4<<10)+`"`)
@@ -223,7 +223,7 @@ func TestDrainWithResultsOnAFullDisk(t *testing.T) {
 		s, err := holdfast.Create(ctx, simDir, o)
 		mustDo(t, err)
 		defer s.Close()
-		mustDo(t, s.Configure(ctx, "mail", queue.Settings{Retention: time.Minute}))
+		mustDo(t, s.Configure(ctx, "mail", queue.ConfigureOptions{Retention: new(time.Minute)}))
 		mustEnqueue(t, s, "mail", storetest.Smalls(n)...)
 		d.SetFree(0)
 		var acks []queue.Change

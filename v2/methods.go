@@ -326,12 +326,14 @@ func (s *Store) RunNow(ctx context.Context, ref queue.Ref) error {
 	return s.operations.RunNow(ctx, ref)
 }
 
-// Configure replaces all the settings of a queue, or only the listed ones.
-// Concurrent calls that list different settings do not undo each other.
-// Status reports the settings. A change to the limits of groups applies at
-// once, and then takes one more commit per 500 groups. Errors: *FieldError.
-func (s *Store) Configure(ctx context.Context, queueName string, settings queue.Settings, only ...queue.Setting) error {
-	return s.operations.Configure(ctx, queueName, settings, only...)
+// Configure changes the settings of a queue that o names, in one commit, and
+// leaves the others as they are. So a program may call it at every start, and
+// calls that name different settings do not undo each other. The queue need
+// not exist yet. Status reports the settings. A change to the limits of groups
+// applies at once, and then takes one more commit per 500 groups.
+// Errors: *FieldError, ErrInvalidName.
+func (s *Store) Configure(ctx context.Context, queueName string, o queue.ConfigureOptions) error {
+	return s.operations.Configure(ctx, queueName, o)
 }
 
 // Reprocess returns a failed message to its old position, ahead of any newer
@@ -380,12 +382,6 @@ func (s *Store) Pause(ctx context.Context, queueName string, o queue.PauseOption
 // Resume ends a pause of any length. It is idempotent.
 func (s *Store) Resume(ctx context.Context, queueName string, o queue.ResumeOptions) error {
 	return s.operations.Resume(ctx, queueName, o)
-}
-
-// SetFailedNamespace sets the namespace for the queue's messages that fail
-// from now on. Every queue starts with the default namespace, "".
-func (s *Store) SetFailedNamespace(ctx context.Context, queueName, namespace string) error {
-	return s.operations.SetFailedNamespace(ctx, queueName, namespace)
 }
 
 // AcceptClock moves the store's creation time back to now, if it is later.

@@ -88,7 +88,7 @@ func TestSyncBudget(t *testing.T) {
 				queue.ClaimChange{Queue: "next"}, queue.CursorChange{Queue: "mail", Cursor: "12"})
 			return err
 		}, withObject},
-		{"failed namespace", func() error { return s.SetFailedNamespace(ctx, "mail", "aside") }, one},
+		{"failed namespace", func() error { return s.Configure(ctx, "mail", queue.ConfigureOptions{FailedNamespace: new("aside")}) }, one},
 		{"cursor", func() error { _, err := s.Cursor(ctx, "mail"); return err }, nil},
 		{"purge", func() error { return byname.Purge(ctx, s, d[1].Receipt.ID, queue.PurgeOptions{}) }, one},
 		{"status", func() error { _, err := s.Status(ctx, queue.StatusOptions{}); return err }, nil},

@@ -21,7 +21,7 @@ func TestCancel(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
-				s.configure("mail", queue.Settings{Retention: time.Hour})
+				s.configure("mail", queue.ConfigureOptions{Retention: new(time.Hour)})
 				s.enqueue("other")
 				w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *Job[string]) error {
 					if <-ctx.Done(); m.ID == "other" {

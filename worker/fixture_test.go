@@ -256,7 +256,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func (s *fixture) configure(name string, settings queue.Settings) {
+func (s *fixture) configure(name string, settings queue.ConfigureOptions) {
 	s.t.Helper()
 	if err := s.store.Configure(s.t.Context(), name, settings); err != nil {
 		s.t.Fatal(err)

@@ -39,7 +39,7 @@ func TestSmallGroupWaitsForOneJob(t *testing.T) {
 
 func TestHeldGroupsAreNotPolled(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		s.configure("mail", queue.Settings{GroupRate: 1, GroupPer: time.Hour})
+		s.configure("mail", queue.ConfigureOptions{GroupRate: &queue.Rate{Count: 1, Per: time.Hour}})
 		must(0, s.store.Pause(t.Context(), "mail", queue.PauseOptions{Group: "paused", For: 2 * time.Hour}))
 		s.putInGroup("paused", 1)
 		s.putInGroup("limited", 2)

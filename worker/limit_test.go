@@ -12,7 +12,7 @@ import (
 )
 
 func TestLimitedQueueIsNotPolled(t *testing.T) {
-	for _, limit := range []queue.Settings{{Rate: 1, Per: time.Hour}, {Concurrency: 1}} {
+	for _, limit := range []queue.ConfigureOptions{{Rate: &queue.Rate{Count: 1, Per: time.Hour}}, {Concurrency: new(1)}} {
 		withFixture(t, func(s *fixture) {
 			s.configure("mail", limit)
 			s.enqueue("elsewhere", "a")
@@ -37,7 +37,7 @@ func TestLimitedQueueIsNotPolled(t *testing.T) {
 // the limited queue.
 func TestLimitedQueueStarvesNoOther(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		s.configure("mail", queue.Settings{Concurrency: 2})
+		s.configure("mail", queue.ConfigureOptions{Concurrency: new(2)})
 		s.tap.before = func(call string) error {
 			if strings.Contains(call, "claim") {
 				time.Sleep(2 * time.Second)

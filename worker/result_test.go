@@ -14,7 +14,7 @@ import (
 
 func TestInvalidResultFailsOnlyItsMessage(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		s.configure("mail", queue.Settings{Retention: time.Hour})
+		s.configure("mail", queue.ConfigureOptions{Retention: new(time.Hour)})
 		values := map[string]any{"good": 7, "large": strings.Repeat("x", rules.MaxInlineBytes), "func": t.Log, "raw": json.RawMessage("{")}
 		s.enqueue("large", "func", "raw", "good")
 		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *Job[string]) error {

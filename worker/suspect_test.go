@@ -212,7 +212,7 @@ func TestHeldSuspectDoesNotStartAfterItsNotAfter(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
-				s.configure("mail", queue.Settings{Retention: time.Hour})
+				s.configure("mail", queue.ConfigureOptions{Retention: new(time.Hour)})
 				s.enqueue("long")
 				w := s.start(Options{Concurrency: 2}, s.timed(map[string]time.Duration{"long": 10 * time.Second}))
 				synctest.Wait()

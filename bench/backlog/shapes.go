@@ -34,10 +34,10 @@ type shape struct {
 	settle func(queue.Receipt) queue.Change
 	leased bool
 
-	settings queue.Settings // of mainQueue
-	retries  int            // failed attempts of each message before settle
-	paused   bool           // the group of each message in the backlog is paused
-	drained  bool           // all but the last hundredth is acked after the fill
+	settings queue.ConfigureOptions // of mainQueue
+	retries  int                    // failed attempts of each message before settle
+	paused   bool                   // the group of each message in the backlog is paused
+	drained  bool                   // all but the last hundredth is acked after the fill
 
 	// extraBytes is a lower bound for what the store keeps for each message of the
 	// backlog, besides the record and payload of a live or failed one.
@@ -75,12 +75,12 @@ var shapes = []shape{
 	{name: "drained-queues", backlog: spread, settle: ack},
 	{name: "end-of-drain", message: ownKey, drained: true},
 	{name: "priorities", message: func(i int, m *queue.Message) { m.Priority = i % 10 }},
-	{name: "retained", settings: queue.Settings{Retention: day}, settle: ack, extraBytes: 3*recordBytes + len(payload)},
+	{name: "retained", settings: queue.ConfigureOptions{Retention: new(day)}, settle: ack, extraBytes: 3*recordBytes + len(payload)},
 	{name: "unique-keys", message: func(_ int, m *queue.Message) { m.Unique = rand.Text() }, settle: ack, extraBytes: recordBytes},
 	{name: "ready-groups", backlog: ownGroup, extraBytes: recordBytes},
 	{name: "paused-groups", backlog: ownGroup, paused: true, extraBytes: recordBytes},
-	{name: "limited-groups", backlog: ownGroup, settings: queue.Settings{GroupConcurrency: 1}, leased: true, extraBytes: recordBytes},
-	{name: "idle-groups", backlog: ownGroup, settings: queue.Settings{GroupRate: 1, GroupPer: day}, settle: ack, extraBytes: recordBytes},
+	{name: "limited-groups", backlog: ownGroup, settings: queue.ConfigureOptions{GroupConcurrency: new(1)}, leased: true, extraBytes: recordBytes},
+	{name: "idle-groups", backlog: ownGroup, settings: queue.ConfigureOptions{GroupRate: &queue.Rate{Count: 1, Per: day}}, settle: ack, extraBytes: recordBytes},
 	{name: "full-histories", retries: rules.MaxHistory - 1, settle: retry, extraBytes: rules.MaxHistoryBytes},
 }
 
@@ -94,7 +94,7 @@ func (sh shape) newMessage(i int) queue.Message {
 
 // fill creates a backlog of depth messages, with batch messages per call.
 func (sh shape) fill(ctx context.Context, s queue.Store, depth, batch int) error {
-	if sh.settings != (queue.Settings{}) {
+	if sh.settings != (queue.ConfigureOptions{}) {
 		if err := s.Configure(ctx, mainQueue, sh.settings); err != nil {
 			return err
 		}
@@ -129,7 +129,7 @@ func (sh shape) fill(ctx context.Context, s queue.Store, depth, batch int) error
 		if err := claimAndSettle(ctx, s, claims, sh.settle); err != nil {
 			return err
 		}
-		if sh.settings.GroupConcurrency > 0 { // a second message waits behind each limit
+		if sh.settings.GroupConcurrency != nil { // a second message waits behind each limit
 			if _, err := s.Update(ctx, enqueues...); err != nil {
 				return err
 			}

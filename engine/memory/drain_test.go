@@ -113,17 +113,17 @@ func (s *limitChecker) errorf(format string, args ...any) {
 	s.err = cmp.Or(s.err, fmt.Errorf(format, args...))
 }
 
-func (s *limitChecker) Configure(ctx context.Context, name string, settings queue.Settings, only ...queue.Setting) error {
+func (s *limitChecker) Configure(ctx context.Context, name string, o queue.ConfigureOptions) error {
 	delete(s.claims, name)
-	return s.Store.Configure(ctx, name, settings, only...)
+	return s.Store.Configure(ctx, name, o)
 }
 
 func (s *limitChecker) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {
 	out, err := s.Store.Claim(ctx, name, o)
 	q, now := must(s.Status(ctx, queue.StatusOptions{})).Queues[name], s.clock.Now()
 	for range out.Deliveries {
-		s.claims[name] = slices.DeleteFunc(append(s.claims[name], now), func(at time.Time) bool { return now.Sub(at) >= q.Settings.Per })
-		if len(s.claims[name]) > q.Settings.Rate {
+		s.claims[name] = slices.DeleteFunc(append(s.claims[name], now), func(at time.Time) bool { return now.Sub(at) >= q.Settings.Rate.Per })
+		if len(s.claims[name]) > q.Settings.Rate.Count {
 			s.errorf("rate exceeded: %+v", q)
 		}
 		if limit := q.Settings.Concurrency; limit > 0 && int(q.Processing) > limit {
@@ -153,16 +153,16 @@ func (s misconfigured) swap(ctx context.Context, name string) (restore func()) {
 	settings := must(s.Status(ctx, queue.StatusOptions{})).Queues[name].Settings
 	edited := settings
 	s.edit(&edited)
-	must(0, s.Configure(ctx, name, edited))
-	return func() { must(0, s.Configure(ctx, name, settings)) }
+	must(0, s.Configure(ctx, name, history.Replacing(edited)))
+	return func() { must(0, s.Configure(ctx, name, history.Replacing(settings))) }
 }
 
 func TestDrainDetectsFaults(t *testing.T) {
 	for want, edit := range map[string]func(*queue.Settings){
-		"rate exceeded":        func(s *queue.Settings) { s.Rate *= 9 },
+		"rate exceeded":        func(s *queue.Settings) { s.Rate.Count *= 9 },
 		"concurrency exceeded": func(s *queue.Settings) { s.Concurrency = 0 },
 		"is left":              func(s *queue.Settings) { s.Retention = rules.MaxLease },
-		"is stuck":             func(s *queue.Settings) { s.Per *= 1e6 },
+		"is stuck":             func(s *queue.Settings) { s.Rate.Per *= 1e6 },
 	} {
 		if !slices.ContainsFunc([]uint64{2, 4, 6, 8, 10, 12, 14, 16}, func(seed uint64) bool {
 			err := checkDrain(t.Context(), seed, func(s queue.Store) queue.Store { return misconfigured{s, edit} })

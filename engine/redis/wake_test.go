@@ -151,18 +151,18 @@ func runUntilDone(ctx context.Context) { <-ctx.Done() }
 func TestNoHerdOfWorkers(t *testing.T) {
 	f := newFleet(t, startServer(t), fleetSize)
 	ctx := t.Context()
-	limit := func(name string, s queue.Settings) { f.must(f.Configure(ctx, name, s)) }
+	limit := func(name string, s queue.ConfigureOptions) { f.must(f.Configure(ctx, name, s)) }
 
 	// Each of these holds back a message, before the workers start.
 	f.enqueue("lease", 1, queue.Message{})
 	leased := f.claim("lease")
-	limit("concurrency", queue.Settings{Concurrency: 1})
+	limit("concurrency", queue.ConfigureOptions{Concurrency: new(1)})
 	f.enqueue("concurrency", 2, queue.Message{})
 	slot := f.claim("concurrency")
-	limit("rate", queue.Settings{Rate: 1, Per: time.Hour})
+	limit("rate", queue.ConfigureOptions{Rate: &queue.Rate{Count: 1, Per: time.Hour}})
 	f.enqueue("rate", 2, queue.Message{})
 	f.claim("rate")
-	limit("group", queue.Settings{GroupConcurrency: 1, GroupRate: 2, GroupPer: time.Hour})
+	limit("group", queue.ConfigureOptions{GroupConcurrency: new(1), GroupRate: &queue.Rate{Count: 2, Per: time.Hour}})
 	f.enqueue("group", fleetSize, queue.Message{Group: "g"})
 	member := f.claim("group")
 	f.must(f.Pause(ctx, "pause", queue.PauseOptions{}))
@@ -183,10 +183,10 @@ func TestNoHerdOfWorkers(t *testing.T) {
 		{"a reaped lease", func() { f.must(errOf(f.Reap(ctx, queue.ReapOptions{Receipt: &leased}))) }},
 		{"a free slot", func() { f.must(f.Ack(ctx, slot)) }},
 		{"a free slot of a group", func() { f.must(f.Ack(ctx, member)) }},
-		{"a higher rate", func() { limit("rate", queue.Settings{Rate: 2, Per: time.Hour}) }},
+		{"a higher rate", func() { limit("rate", queue.ConfigureOptions{Rate: &queue.Rate{Count: 2, Per: time.Hour}}) }},
 		{"the end of a rate window", func() {
 			f.enqueue("rate", 1, queue.Message{})
-			limit("rate", queue.Settings{Rate: 1, Per: time.Second})
+			limit("rate", queue.ConfigureOptions{Rate: &queue.Rate{Count: 1, Per: time.Second}})
 		}},
 		{"a resume", func() { f.must(f.Resume(ctx, "pause", queue.ResumeOptions{})) }},
 		{"the end of a pause", func() {
@@ -297,7 +297,7 @@ func TestEveryMessageFindsAWorker(t *testing.T) {
 			}
 		},
 		"groups": func(f *fleet, a, _ string) {
-			f.must(f.Configure(f.t.Context(), a, queue.Settings{GroupConcurrency: workers}))
+			f.must(f.Configure(f.t.Context(), a, queue.ConfigureOptions{GroupConcurrency: new(workers)}))
 			f.enqueue(a, workers, queue.Message{Group: "g"})
 		},
 	} {

@@ -41,7 +41,7 @@ func TestEnqueueTxSharesTheApplicationsCommit(t *testing.T) {
 
 func TestEnqueueTxObeysMaxPending(t *testing.T) {
 	s := newStore(t, nil)
-	must(t, s.Configure(t.Context(), "q", queue.Settings{MaxPending: 1}))
+	must(t, s.Configure(t.Context(), "q", queue.ConfigureOptions{MaxPending: new(1)}))
 	tx := begin(t, s.db.path)
 	must(t, errOf(s.EnqueueTx(t.Context(), tx, queue.EnqueueChange{Queue: "q", Message: message("a")})))
 	wantError(t, errOf(s.EnqueueTx(t.Context(), tx, queue.EnqueueChange{Queue: "q", Message: message("b")})), queue.ErrQueueFull)

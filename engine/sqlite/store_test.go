@@ -154,7 +154,7 @@ func TestViews(t *testing.T) {
 	for _, id := range []string{"a", "b", "c"} {
 		flow.Children = append(flow.Children, queue.Flow{Queue: "q", Message: message(id), Optional: true})
 	}
-	must(t, s.Configure(ctx, "q", queue.Settings{Retention: time.Hour}))
+	must(t, s.Configure(ctx, "q", queue.ConfigureOptions{Retention: new(time.Hour)}))
 	must(t, errOf(s.EnqueueFlow(ctx, flow)))
 	got, err := s.Claim(ctx, "q", queue.ClaimOptions{Max: 2})
 	must(t, err)

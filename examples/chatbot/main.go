@@ -119,7 +119,7 @@ func (b *bot) reply(ctx context.Context, job *worker.Job[Update]) error {
 	return err
 }
 
-func run(ctx context.Context, storeURL, api string, limit queue.Settings) error {
+func run(ctx context.Context, storeURL, api string, rate queue.Rate) error {
 	store, err := storeurl.OpenOrCreate(ctx, storeURL, &storeurl.Options{
 		File: &holdfast.Options{OnDeadOwner: holdfast.AutoRecover},
 	})
@@ -128,7 +128,7 @@ func run(ctx context.Context, storeURL, api string, limit queue.Settings) error 
 	}
 	defer store.Close()
 	b := &bot{api: api, store: store, inbox: queue.New[Update](store, "inbox")}
-	if err := store.Configure(ctx, b.inbox.Name(), limit); err != nil {
+	if err := store.Configure(ctx, b.inbox.Name(), queue.ConfigureOptions{Rate: &rate}); err != nil {
 		return err
 	}
 
@@ -165,7 +165,7 @@ func main() {
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, *store, *api, queue.Settings{Rate: *rate, Per: time.Second}); err != nil {
+	if err := run(ctx, *store, *api, queue.Rate{Count: *rate, Per: time.Second}); err != nil {
 		log.Fatal(err)
 	}
 }

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	testrun.Main(m, map[string]func([]string) error{
 		"bot": func([]string) error { main(); return nil },
 		"five an hour": func(args []string) error {
-			return run(context.Background(), args[0], args[1], queue.Settings{Rate: 5, Per: time.Hour})
+			return run(context.Background(), args[0], args[1], queue.Rate{Count: 5, Per: time.Hour})
 		},
 	})
 }

@@ -95,10 +95,10 @@ func run(ctx context.Context, dir, addr string) error {
 
 // NewSender configures the queue.
 func NewSender(ctx context.Context, store queue.Store, endpoints map[string]string, client *http.Client) (*Sender, error) {
-	err := store.Configure(ctx, queueName, queue.Settings{
-		GroupConcurrency: 5,         // a slow endpoint cannot take all the slots
-		MaxPending:       100_000,   // refuse events long before the disk is full
-		Retention:        time.Hour, // the dashboard shows finished events and their attempts
+	err := store.Configure(ctx, queueName, queue.ConfigureOptions{
+		GroupConcurrency: new(5),         // a slow endpoint cannot take all the slots
+		MaxPending:       new(100_000),   // refuse events long before the disk is full
+		Retention:        new(time.Hour), // the dashboard shows finished events and their attempts
 	})
 	if err != nil {
 		return nil, err

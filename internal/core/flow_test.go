@@ -80,7 +80,7 @@ func TestCascadesAreBoundedAndResume(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cost := func(n int) int {
 				f := newFixture(t)
-				f.is(f.Configure(ctx, "q", queue.Settings{Retention: time.Minute}), nil)
+				f.is(f.Configure(ctx, "q", queue.ConfigureOptions{Retention: new(time.Minute)}), nil)
 				parent := f.fanIn(n)
 				resume := func() { // with an interruption after every step
 					for f.failWrite = 3; f.reap() != nil; f.failWrite = 3 {

@@ -24,32 +24,62 @@ type Settings struct {
 func (s Settings) public() queue.Settings {
 	return queue.Settings{
 		Retention: duration(s.Retention), MaxPending: int(s.MaxPending),
-		Concurrency: int(s.Concurrency), Rate: int(s.Rate), Per: duration(s.Per),
-		GroupConcurrency: int(s.GroupConcurrency), GroupRate: int(s.GroupRate), GroupPer: duration(s.GroupPer),
+		Concurrency: int(s.Concurrency), Rate: queue.Rate{Count: int(s.Rate), Per: duration(s.Per)},
+		GroupConcurrency: int(s.GroupConcurrency), GroupRate: queue.Rate{Count: int(s.GroupRate), Per: duration(s.GroupPer)},
 	}
 }
 
-// setSettings reports whether it is done. If not, a review must continue.
-func (q *queueTx) setSettings(s Settings, only []queue.Setting) (done bool) {
-	before := q.Settings.groupLimit()
-	for _, setting := range only {
-		switch setting {
-		case queue.RetentionSetting:
-			q.Settings.Retention = s.Retention
-		case queue.MaxPendingSetting:
-			q.Settings.MaxPending = s.MaxPending
-		case queue.ConcurrencySetting:
-			q.Settings.Concurrency = s.Concurrency
-		case queue.RateSetting:
-			q.Settings.Rate = s.Rate
-			q.Settings.Per = s.Per
-		case queue.GroupConcurrencySetting:
-			q.Settings.GroupConcurrency = s.GroupConcurrency
-		case queue.GroupRateSetting:
-			q.Settings.GroupRate = s.GroupRate
-			q.Settings.GroupPer = s.GroupPer
-		}
+// A settingsEdit holds new values for the fields of Settings with the same
+// names. A nil field leaves the setting as it is.
+type settingsEdit struct {
+	Retention, MaxPending                 *int64
+	Concurrency, Rate, Per                *int64
+	GroupConcurrency, GroupRate, GroupPer *int64
+}
+
+func settingsEditOf(o queue.ConfigureOptions) (e settingsEdit) {
+	if o.Retention != nil {
+		e.Retention = new(millis(*o.Retention))
 	}
+	if o.MaxPending != nil {
+		e.MaxPending = new(int64(*o.MaxPending))
+	}
+	if o.Concurrency != nil {
+		e.Concurrency = new(int64(*o.Concurrency))
+	}
+	if o.Rate != nil {
+		e.Rate = new(int64(o.Rate.Count))
+		e.Per = new(millis(o.Rate.Per))
+	}
+	if o.GroupConcurrency != nil {
+		e.GroupConcurrency = new(int64(*o.GroupConcurrency))
+	}
+	if o.GroupRate != nil {
+		e.GroupRate = new(int64(o.GroupRate.Count))
+		e.GroupPer = new(millis(o.GroupRate.Per))
+	}
+	return e
+}
+
+func setIfGiven[T any](field, value *T) {
+	if value != nil {
+		*field = *value
+	}
+}
+
+// setSettings reports whether it is done. If not, a review must continue. A nil
+// namespace leaves the failed namespace as it is.
+func (q *queueTx) setSettings(e settingsEdit, namespace *string) (done bool) {
+	before := q.Settings.groupLimit()
+	setIfGiven(&q.Namespace, namespace)
+	setIfGiven(&q.Settings.Retention, e.Retention)
+	setIfGiven(&q.Settings.MaxPending, e.MaxPending)
+	setIfGiven(&q.Settings.Concurrency, e.Concurrency)
+	setIfGiven(&q.Settings.Rate, e.Rate)
+	setIfGiven(&q.Settings.Per, e.Per)
+	setIfGiven(&q.Settings.GroupConcurrency, e.GroupConcurrency)
+	setIfGiven(&q.Settings.GroupRate, e.GroupRate)
+	setIfGiven(&q.Settings.GroupPer, e.GroupPer)
 	q.Extended = q.Extended || q.Settings != Settings{}
 	if q.Settings.Rate == 0 {
 		q.Window = nil

@@ -13,7 +13,7 @@ import (
 func TestRateLimitNeedsNoPolling(t *testing.T) {
 	const rate, per = 40, 1000
 	f, random := newFixture(t), rand.New(rand.NewPCG(1, 0))
-	f.is(f.Configure(ctx, "q", queue.Settings{Rate: rate, Per: duration(per)}), nil)
+	f.is(f.Configure(ctx, "q", queue.ConfigureOptions{Rate: &queue.Rate{Count: rate, Per: duration(per)}}), nil)
 	var times []int64
 	for i := range 20 * rate {
 		f.put(i, "", 0)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -196,41 +195,14 @@ func (s *Client) remove(ctx context.Context, name string, removal Removal) (uint
 	return out.Removed, err
 }
 
-// SetFailedNamespace implements queue.Store.
-func (s *Client) SetFailedNamespace(ctx context.Context, name, namespace string) error {
-	if err := cmp.Or(rules.CheckNamespace(namespace), rules.CheckQueue(name)); err != nil {
-		return err
-	}
-	return Run(ctx, s.runner, &Op{Kind: Grow, Call: call("setNamespace", name, namespace), Apply: func(tx *Tx) error {
-		tx.writable(name).Namespace = namespace
-		return nil
-	}})
-}
-
 // Configure implements queue.Store.
-func (s *Client) Configure(ctx context.Context, name string, settings queue.Settings, only ...queue.Setting) error {
-	if err := cmp.Or(validate.Settings(settings), rules.CheckQueue(name)); err != nil {
+func (s *Client) Configure(ctx context.Context, name string, o queue.ConfigureOptions) error {
+	if err := cmp.Or(validate.ConfigureOptions(o), rules.CheckQueue(name)); err != nil {
 		return err
 	}
-	all := []queue.Setting{
-		queue.RetentionSetting, queue.MaxPendingSetting, queue.ConcurrencySetting, queue.RateSetting,
-		queue.GroupConcurrencySetting, queue.GroupRateSetting,
-	}
-	if len(only) == 0 {
-		only = all
-	}
-	for _, setting := range only {
-		if !slices.Contains(all, setting) {
-			return invalidField("Setting", fmt.Sprintf("is %q, must be one of %q", setting, all))
-		}
-	}
-	stored := Settings{
-		Retention: millis(settings.Retention), MaxPending: int64(settings.MaxPending),
-		Concurrency: int64(settings.Concurrency), Rate: int64(settings.Rate), Per: millis(settings.Per),
-		GroupConcurrency: int64(settings.GroupConcurrency), GroupRate: int64(settings.GroupRate), GroupPer: millis(settings.GroupPer),
-	}
-	done, err := run(ctx, s, &Op{Kind: Grow, Call: call("setSettings", name, stored, only)}, func(tx *Tx) (bool, error) {
-		return tx.writable(name).setSettings(stored, only), nil
+	edit := settingsEditOf(o)
+	done, err := run(ctx, s, &Op{Kind: Grow, Call: call("setSettings", name, edit, o.FailedNamespace)}, func(tx *Tx) (bool, error) {
+		return tx.writable(name).setSettings(edit, o.FailedNamespace), nil
 	}, nil)
 	if err == nil && !done {
 		// The settings are durable, so the call has succeeded. If a step fails,

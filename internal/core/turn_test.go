@@ -52,24 +52,24 @@ func TestClaimCostIsIndependentOfGroups(t *testing.T) {
 			lines = append(lines, fmt.Sprintf("%s: due %d, claim %d", state, due, f.tables.touched))
 			f.is(f.Ack(ctx, got.Receipt), nil)
 		}
-		configure := func(s queue.Settings) { f.is(f.Configure(ctx, "q", s), nil) }
+		configure := func(s queue.ConfigureOptions) { f.is(f.Configure(ctx, "q", s), nil) }
 
 		f.fillGroups(n, "a", message("", "", time.Hour))
 		measure("idle")
-		configure(queue.Settings{GroupRate: 1, GroupPer: time.Minute})
+		configure(queue.ConfigureOptions{GroupRate: &queue.Rate{Count: 1, Per: time.Minute}})
 		for i := range n {
 			f.load(fmt.Sprint("a", i))
 		}
 		f.fillGroups(n, "b", message("", "", 0))
 		measure("at-rate")
-		configure(queue.Settings{})
+		configure(queue.ConfigureOptions{GroupRate: &queue.Rate{}})
 		measure("rate-removed")
-		configure(queue.Settings{GroupConcurrency: 1})
+		configure(queue.ConfigureOptions{GroupConcurrency: new(1)})
 		measure("concurrency-lowered")
 		for i := range n {
 			f.is(f.Pause(ctx, "q", queue.PauseOptions{Group: fmt.Sprint(i), For: time.Minute}), nil)
 		}
-		configure(queue.Settings{GroupConcurrency: 3})
+		configure(queue.ConfigureOptions{GroupConcurrency: new(3)})
 		measure("paused")
 		f.advance(time.Minute)
 		measure("pauses-ended")
@@ -94,7 +94,7 @@ func TestClaimsFinishAnInterruptedReview(t *testing.T) {
 	}
 	interrupted := func(concurrency int) {
 		f.failWrite = 2
-		f.is(f.Configure(ctx, "q", queue.Settings{GroupConcurrency: concurrency}), nil)
+		f.is(f.Configure(ctx, "q", queue.ConfigureOptions{GroupConcurrency: new(concurrency)}), nil)
 		f.equal(f.failWrite, 0)
 		f.is(f.check(), nil)
 	}

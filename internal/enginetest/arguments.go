@@ -190,18 +190,19 @@ func (p *program) periodic() queue.Periodic {
 	return s
 }
 
-func (p *program) settings() queue.Settings {
-	s := queue.Settings{Retention: p.retention(), MaxPending: pick(p, 0, 0, 0, 4, 12), Concurrency: pick(p, 0, 0, 1, 3, 8)}
-	if p.IntN(3) == 0 {
-		s.Rate = 1 + p.IntN(5)
-		s.Per = pick(p, 1, time.Minute, 2*time.Minute)
+// settings returns options that change some of the settings.
+func (p *program) settings() queue.ConfigureOptions {
+	rate := func(most int) *queue.Rate {
+		return &queue.Rate{Count: 1 + p.IntN(most), Per: pick(p, 1, time.Minute, 2*time.Minute)}
 	}
-	s.GroupConcurrency = pick(p, 0, 1, 2)
-	if p.flip() {
-		s.GroupRate = 1 + p.IntN(3)
-		s.GroupPer = pick(p, 1, time.Minute, 2*time.Minute)
+	return queue.ConfigureOptions{
+		Retention:        pick(p, nil, new(p.retention()), new(p.retention())),
+		MaxPending:       pick(p, nil, new(0), new(0), new(0), new(4), new(12)),
+		Concurrency:      pick(p, nil, new(0), new(0), new(1), new(3), new(8)),
+		Rate:             pick(p, nil, &queue.Rate{}, &queue.Rate{}, rate(5)),
+		GroupConcurrency: pick(p, nil, new(0), new(1), new(2)),
+		GroupRate:        pick(p, nil, &queue.Rate{}, rate(3)),
 	}
-	return s
 }
 
 func (p *program) ref() queue.Ref {

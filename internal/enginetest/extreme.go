@@ -14,6 +14,7 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
 
@@ -64,7 +65,7 @@ func (p *program) populate(n int) {
 	}
 	name := p.queue()
 	p.call("Resume", name, queue.ResumeOptions{})
-	p.call("Configure", name, queue.Settings{})
+	p.call("Configure", name, history.Replacing(queue.Settings{}))
 	for i := range 6 {
 		id := fmt.Sprint("p", n+i)
 		p.call("Update", queue.EnqueueChange{Queue: name, Message: queue.Message{ID: id, Payload: p.payload()}}, queue.LoadChange{Queue: name, ID: id})

@@ -67,8 +67,6 @@ func (p *program) valid(t reflect.Type, text string) reflect.Value {
 		*x = p.payload()
 	case *func([]byte) ([]byte, error):
 		*x = migrateTo(p.payload())
-	case *queue.Setting:
-		*x = queue.RateSetting
 	case *queue.Receipt:
 		*x = recent(p, p.receipts)
 	case *queue.Ref:
@@ -79,7 +77,7 @@ func (p *program) valid(t reflect.Type, text string) reflect.Value {
 		*x = p.flow(0)
 	case *queue.Periodic:
 		*x = p.periodic()
-	case *queue.Settings:
+	case *queue.ConfigureOptions:
 		*x = p.settings()
 	case *queue.Change:
 		*x, _, _ = p.change()

@@ -197,7 +197,7 @@ func (p *program) administer() {
 			p.call("Resume", p.queue(), queue.ResumeOptions{Group: p.group()})
 		}
 	case kind < 10:
-		p.call("SetFailedNamespace", name, p.namespace())
+		p.call("Configure", name, queue.ConfigureOptions{FailedNamespace: new(p.namespace())})
 	case kind < 14:
 		p.call("EnqueueBatch", name, []queue.Message{p.message(), p.message(), p.message()})
 	default:

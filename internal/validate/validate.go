@@ -285,19 +285,42 @@ func Ref(r queue.Ref) error {
 
 // Settings returns a *FieldError for the first invalid field.
 func Settings(s queue.Settings) error {
-	if (s.Rate == 0) != (s.Per == 0) && s.Rate >= 0 && s.Per >= 0 {
-		return &queue.FieldError{Field: "Rate", Reason: "and Per must be set together", Err: queue.ErrInvalid}
-	}
-	if (s.GroupRate == 0) != (s.GroupPer == 0) && s.GroupRate >= 0 && s.GroupPer >= 0 {
-		return &queue.FieldError{Field: "GroupRate", Reason: "and GroupPer must be set together", Err: queue.ErrInvalid}
-	}
 	return cmp.Or(
+		checkRange("Retention", s.Retention, rules.MaxLease),
 		checkRange("MaxPending", s.MaxPending, math.MaxInt32),
-		checkRange("Retention", s.Retention, rules.MaxLease), checkRange("Concurrency", s.Concurrency, math.MaxInt32),
-		checkRange("Rate", s.Rate, math.MaxInt32), checkRange("Per", s.Per, rules.MaxLease),
+		checkRange("Concurrency", s.Concurrency, math.MaxInt32),
+		checkRate("Rate", s.Rate),
 		checkRange("GroupConcurrency", s.GroupConcurrency, math.MaxInt32),
-		checkRange("GroupRate", s.GroupRate, math.MaxInt32), checkRange("GroupPer", s.GroupPer, rules.MaxLease),
+		checkRate("GroupRate", s.GroupRate),
 	)
+}
+
+// ConfigureOptions returns an error for the first invalid field.
+func ConfigureOptions(o queue.ConfigureOptions) error {
+	given := queue.Settings{
+		Retention: orZero(o.Retention), MaxPending: orZero(o.MaxPending),
+		Concurrency: orZero(o.Concurrency), Rate: orZero(o.Rate),
+		GroupConcurrency: orZero(o.GroupConcurrency), GroupRate: orZero(o.GroupRate),
+	}
+	return cmp.Or(Settings(given), rules.CheckNamespace(orZero(o.FailedNamespace)))
+}
+
+func orZero[T any](p *T) (value T) {
+	if p != nil {
+		value = *p
+	}
+	return value
+}
+
+func checkRate(field string, r queue.Rate) error {
+	count, per := field+".Count", field+".Per"
+	if err := cmp.Or(checkRange(count, r.Count, math.MaxInt32), checkRange(per, r.Per, rules.MaxLease)); err != nil {
+		return err
+	}
+	if (r.Count == 0) != (r.Per == 0) {
+		return &queue.FieldError{Field: count, Reason: "and " + per + " must be set together", Err: queue.ErrInvalid}
+	}
+	return nil
 }
 
 func checkRange[T int | time.Duration](field string, value, most T) error {

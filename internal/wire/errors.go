@@ -20,15 +20,15 @@ func errorf(format string, args ...any) error { return Error(fmt.Sprintf(format,
 // jsonNames maps the Go fields that a queue.FieldError can mention.
 var jsonNames = map[string]string{
 	"Children": "children", "Concurrency": "concurrency", "Cron": "cron", "Delay": "delay_ms", "Every": "every_ms",
-	"Group": "group", "GroupConcurrency": "group_concurrency", "GroupPer": "group_per_ms", "GroupRate": "group_rate",
+	"Group": "group", "GroupConcurrency": "group_concurrency", "GroupRate.Count": "group_rate", "GroupRate.Per": "group_per_ms",
 	"Headers": "headers", "IfExists": "if_exists", "Kind": "kind", "Message": "message", "Name": "name",
-	"NotBefore": "not_before", "Per": "per_ms", "Priority": "priority", "Progress": "progress", "Rate": "rate",
+	"NotBefore": "not_before", "Priority": "priority", "Progress": "progress", "Rate.Count": "rate", "Rate.Per": "per_ms",
 	"Result": "result", "Retention": "retention_ms", "Unique": "unique", "UniqueFor": "unique_for_ms", "Zone": "zone",
 	"For": "for_ms", "MaxPending": "max_pending", "NotAfter": "not_after", "TTL": "ttl_ms",
 }
 
 // words matches quoted input as a whole, so that it is not reworded.
-var words = regexp.MustCompile(`"[^"]*"|\w+`)
+var words = regexp.MustCompile(`"[^"]*"|\w+(\.\w+)?`)
 
 // Reword returns the text of err with JSON names in place of Go names, and the
 // JSON name of the invalid field if err wraps a *queue.FieldError.

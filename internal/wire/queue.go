@@ -53,7 +53,7 @@ type Settings struct {
 
 // SettingsOf converts settings to their JSON form.
 func SettingsOf(s queue.Settings) Settings {
-	return Settings{s.Retention.Milliseconds(), s.MaxPending, s.Concurrency, s.Rate, s.Per.Milliseconds(), s.GroupConcurrency, s.GroupRate, s.GroupPer.Milliseconds()}
+	return Settings{s.Retention.Milliseconds(), s.MaxPending, s.Concurrency, s.Rate.Count, s.Rate.Per.Milliseconds(), s.GroupConcurrency, s.GroupRate.Count, s.GroupRate.Per.Milliseconds()}
 }
 
 // A SettingsUpdate changes the settings that are not nil.
@@ -69,41 +69,36 @@ type SettingsUpdate struct {
 	GroupPerMS       *int64 `json:"group_per_ms" doc:"required with a group_rate above 0"`
 }
 
-// Value returns the arguments for Configure. The list is empty if u changes nothing.
-func (u SettingsUpdate) Value() (s queue.Settings, only []queue.Setting, err error) {
-	if u.MaxPending != nil {
-		s.MaxPending = *u.MaxPending
-		only = append(only, queue.MaxPendingSetting)
+// Value converts u. The store validates the result.
+func (u SettingsUpdate) Value() (o queue.ConfigureOptions, err error) {
+	o = queue.ConfigureOptions{MaxPending: u.MaxPending, Concurrency: u.Concurrency, GroupConcurrency: u.GroupConcurrency}
+	if u.RetentionMS != nil {
+		o.Retention = new(time.Duration)
+		if err := SetDuration(o.Retention, "retention_ms", *u.RetentionMS); err != nil {
+			return o, err
+		}
 	}
-	if u.Concurrency != nil {
-		s.Concurrency = *u.Concurrency
-		only = append(only, queue.ConcurrencySetting)
+	o.Rate, err = rateOf("", u.Rate, u.PerMS)
+	if err != nil {
+		return o, err
 	}
-	if u.Rate != nil {
-		s.Rate = *u.Rate
-		only = append(only, queue.RateSetting)
+	o.GroupRate, err = rateOf("group_", u.GroupRate, u.GroupPerMS)
+	return o, err
+}
+
+// rateOf converts the fields rate and per_ms, whose names start with prefix. It
+// returns nil if both are absent.
+func rateOf(prefix string, count *int, perMS *int64) (*queue.Rate, error) {
+	switch {
+	case count == nil && perMS == nil:
+		return nil, nil
+	case count == nil:
+		return nil, errorf("%srate and %sper_ms must be set together", prefix, prefix)
+	case perMS == nil:
+		return &queue.Rate{Count: *count}, nil
 	}
-	if u.PerMS != nil {
-		err = SetDuration(&s.Per, "per_ms", *u.PerMS)
-		only = append(only, queue.RateSetting)
-	}
-	if u.GroupConcurrency != nil {
-		s.GroupConcurrency = *u.GroupConcurrency
-		only = append(only, queue.GroupConcurrencySetting)
-	}
-	if u.GroupRate != nil {
-		s.GroupRate = *u.GroupRate
-		only = append(only, queue.GroupRateSetting)
-	}
-	if u.GroupPerMS != nil && err == nil {
-		err = SetDuration(&s.GroupPer, "group_per_ms", *u.GroupPerMS)
-		only = append(only, queue.GroupRateSetting)
-	}
-	if u.RetentionMS != nil && err == nil {
-		err = SetDuration(&s.Retention, "retention_ms", *u.RetentionMS)
-		only = append(only, queue.RetentionSetting)
-	}
-	return s, only, err
+	rate := &queue.Rate{Count: *count}
+	return rate, SetDuration(&rate.Per, prefix+"per_ms", *perMS)
 }
 
 // A GroupStatus is the JSON form of queue.GroupStatus.

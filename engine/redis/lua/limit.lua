@@ -1,20 +1,28 @@
 local WINDOW_SLICES = 16
 
-local function publicSettings(s)
-  return s ~= NONE and with(s, {Retention = s.Retention and s.Retention * 1000, Per = s.Per and s.Per * 1000,
-    GroupPer = s.GroupPer and s.GroupPer * 1000})
+local function publicRate(count, per)
+  return count and {Count = count, Per = per * 1000}
 end
 
-function calls.setSettings(name, s, only)
+local function publicSettings(s)
+  return s ~= NONE and {
+    Retention = s.Retention and s.Retention * 1000, MaxPending = s.MaxPending,
+    Concurrency = s.Concurrency, Rate = publicRate(s.Rate, s.Per),
+    GroupConcurrency = s.GroupConcurrency, GroupRate = publicRate(s.GroupRate, s.GroupPer),
+  }
+end
+
+-- A field of edit, or namespace, is false to leave that setting as it is.
+function calls.setSettings(name, edit, namespace)
   local q = tx.writable(name)
   local settings, before = with(q.Settings, {}), q:groupLimit()
-  for _, setting in ipairs(only) do
-    if setting == 'retention' then settings.Retention = s.Retention end
-    if setting == 'max_pending' then settings.MaxPending = s.MaxPending end
-    if setting == 'concurrency' then settings.Concurrency = s.Concurrency end
-    if setting == 'rate' then settings.Rate, settings.Per = s.Rate, s.Per end
-    if setting == 'group_concurrency' then settings.GroupConcurrency = s.GroupConcurrency end
-    if setting == 'group_rate' then settings.GroupRate, settings.GroupPer = s.GroupRate, s.GroupPer end
+  if namespace then q.Namespace = namespace end
+  for field, value in pairs(edit) do
+    if value == 0 then
+      settings[field] = nil
+    elseif value then
+      settings[field] = value
+    end
   end
   if not equal(q.Settings, settings) then
     q.Settings, q.Extended, q.Window = settings, true, settings.Rate ~= nil and q.Window

@@ -38,7 +38,3 @@ function calls.update(changes)
   end
   return out
 end
-
-function calls.setNamespace(name, namespace)
-  tx.writable(name).Namespace = namespace
-end

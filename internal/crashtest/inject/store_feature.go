@@ -103,10 +103,10 @@ func (s featureStore) wrongClaim(ctx context.Context, name string) string {
 	status, _ := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
 	switch limits := status.Queues[name].Settings; {
 	case len(ready) == 0:
-	case s.fault == ExceedConcurrency && limits.Concurrency > 0 && limits.Rate == 0,
-		s.fault == ExceedRate && limits.Rate > 0 && limits.Concurrency == 0:
+	case s.fault == ExceedConcurrency && limits.Concurrency > 0 && limits.Rate.Count == 0,
+		s.fault == ExceedRate && limits.Rate.Count > 0 && limits.Concurrency == 0:
 		return ready[0].ID
-	case s.fault == IgnorePriority && limits.Concurrency == 0 && limits.Rate == 0:
+	case s.fault == IgnorePriority && limits.Concurrency == 0 && limits.Rate.Count == 0:
 		for _, e := range ready {
 			if e.Seq < ready[0].Seq {
 				return e.ID

@@ -144,7 +144,7 @@ func (s *fixture) resume(name string) {
 // keepFailedIn sets the failed namespace of a queue.
 func (s *fixture) keepFailedIn(name, space string) {
 	s.Helper()
-	s.must(s.Store.SetFailedNamespace(s.ctx, name, space))
+	s.must(s.Store.Configure(s.ctx, name, queue.ConfigureOptions{FailedNamespace: new(space)}))
 	s.spaces[space] = true
 }
 

@@ -33,7 +33,7 @@ func capProducer(s *fixture) {
 	s.running()
 	s.put(mail, "b")
 	s.isFull(message("a", ifExists(queue.Replace))) // it would wait behind the claimed one
-	s.refuses(queue.ErrInvalid, func() error { return s.Store.Configure(s.ctx, mail, queue.Settings{MaxPending: -1}) })
+	s.refuses(queue.ErrInvalid, func() error { return s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{MaxPending: new(-1)}) })
 }
 
 func capAtomic(s *fixture) {

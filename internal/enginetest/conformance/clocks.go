@@ -203,7 +203,7 @@ func clockSmallStepFindings(s *fixture) {
 }
 
 func clockRate(s *fixture) {
-	s.configure(mail, queue.Settings{Rate: 1, Per: 24 * time.Hour})
+	s.configure(mail, queue.Settings{Rate: queue.Rate{Count: 1, Per: 24 * time.Hour}})
 	s.puts(mail, "a", "b", "c")
 	s.whileAhead(20*time.Hour, func() { s.ack(s.running()) })
 	s.ack(s.take(mail, "b").Receipt)

@@ -41,9 +41,6 @@ func (s *fixture) calls() []call {
 		{"Purge", func(ctx context.Context) error { return s.Store.Purge(ctx, queue.Ref{Queue: mail, ID: "failed"}) }},
 		{"Pause", func(ctx context.Context) error { return s.Store.Pause(ctx, mail, queue.PauseOptions{}) }},
 		{"Resume", func(ctx context.Context) error { return s.Store.Resume(ctx, mail, queue.ResumeOptions{}) }},
-		{"SetFailedNamespace", func(ctx context.Context) error {
-			return s.Store.SetFailedNamespace(ctx, mail, "bad")
-		}},
 		{"Update", func(ctx context.Context) error {
 			return errOf(s.Store.Update(ctx, queue.AckChange{Receipt: r}, queue.CursorChange{Queue: mail, Cursor: "1"}))
 		}},
@@ -77,7 +74,9 @@ func (s *fixture) calls() []call {
 		{"WaitCancelled", func(ctx context.Context) error { return errOf(s.Store.WaitCancelled(ctx, altered(r, future))) }},
 		{"Cancel", func(ctx context.Context) error { return errOf(s.Store.Cancel(ctx, r.Ref())) }},
 		{"RunNow", func(ctx context.Context) error { return s.Store.RunNow(ctx, r.Ref()) }},
-		{"Configure", func(ctx context.Context) error { return s.Store.Configure(ctx, mail, queue.Settings{Concurrency: 1}) }},
+		{"Configure", func(ctx context.Context) error {
+			return s.Store.Configure(ctx, mail, queue.ConfigureOptions{Concurrency: new(1)})
+		}},
 		{"SetPeriodic", func(ctx context.Context) error { return errOf(s.Store.SetPeriodic(ctx, every(time.Hour))) }},
 		{"RunPeriodic", func(ctx context.Context) error { return errOf(s.Store.RunPeriodic(ctx, mail, "job")) }},
 		{"DeletePeriodic", func(ctx context.Context) error { return s.Store.DeletePeriodic(ctx, mail, "job") }},

@@ -36,7 +36,7 @@ func (s *fixture) wantExpired(name string, n uint64) {
 }
 
 func expiryClaim(s *fixture) {
-	s.configure(mail, queue.Settings{Concurrency: 1, Rate: 1, Per: time.Hour})
+	s.configure(mail, queue.Settings{Concurrency: 1, Rate: queue.Rate{Count: 1, Per: time.Hour}})
 	a := s.put(mail, "a", ttl(minute))
 	s.put(mail, "b", notAfter(s.Now().Add(minute+time.Millisecond)))
 	s.Advance(minute)

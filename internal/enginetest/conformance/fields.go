@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/enginetest/everyfield"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -85,13 +86,14 @@ func fieldsInvalid(s *fixture) {
 		M = queue.Message
 		P = queue.Periodic
 		S = queue.Settings
+		R = queue.Rate
 	)
 	before := s.snapshot()
 	for field, values := range map[string][]any{
 		"Retention":   {S{Retention: -1}, M{Retention: -1}},
 		"Concurrency": {S{Concurrency: -1}},
-		"Rate":        {S{Rate: -1, Per: minute}, S{Rate: 1}, S{Per: minute}},
-		"Per":         {S{Rate: 1, Per: -1}},
+		"Rate.Count":  {S{Rate: R{Count: -1, Per: minute}}, S{Rate: R{Count: 1}}, S{Rate: R{Per: minute}}},
+		"Rate.Per":    {S{Rate: R{Count: 1, Per: -1}}},
 		"Priority":    {M{Priority: -1}, M{Priority: rules.MaxPriority + 1}, P{Every: minute, Message: M{Priority: -1}}},
 		"UniqueFor":   {M{UniqueFor: minute}, M{Unique: "u", UniqueFor: -2}},
 		"Kind":        {M{Kind: "a\n"}},
@@ -113,7 +115,7 @@ func fieldsInvalid(s *fixture) {
 			var err error
 			switch v := value.(type) {
 			case S:
-				err = s.Store.Configure(s.ctx, mail, v)
+				err = s.Store.Configure(s.ctx, mail, history.Replacing(v))
 			case M:
 				v.Payload = digits(1)
 				_, err = s.Store.Enqueue(s.ctx, mail, v)

@@ -192,7 +192,7 @@ func groupLateExtend(s *fixture) {
 }
 
 func groupRate(s *fixture) {
-	s.configure(mail, queue.Settings{GroupRate: 2, GroupPer: minute})
+	s.configure(mail, queue.Settings{GroupRate: queue.Rate{Count: 2, Per: minute}})
 	s.putGrouped("a1 a2 a3 a4 a5")
 	refill := s.Now().Add(minute)
 	s.takesInTurn(1, "a1")
@@ -245,7 +245,7 @@ func groupExpiry(s *fixture) {
 // The names contain separators and prefixes of each other, and look like numbers.
 func groupUnusualNames(s *fixture) {
 	names := []string{" ", "  ", " a", "%", "0", "00", "1e1", "a", "a ", "a a1", "a!", "z", strings.Repeat("é", 64), "\u2028", "\U0010ffff"}
-	s.configure(mail, queue.Settings{GroupRate: 1, GroupPer: minute})
+	s.configure(mail, queue.Settings{GroupRate: queue.Rate{Count: 1, Per: minute}})
 	var ids []string
 	for i, name := range names {
 		ids = append(ids, fmt.Sprint(i))
@@ -271,7 +271,7 @@ func groupUnusualNames(s *fixture) {
 }
 
 func groupExtremeTimes(s *fixture) {
-	s.configure(mail, queue.Settings{GroupRate: 1, GroupPer: rules.MaxLease})
+	s.configure(mail, queue.Settings{GroupRate: queue.Rate{Count: 1, Per: rules.MaxLease}})
 	s.putGrouped("a1 a2 b1")
 	s.putGrouped("c1", ttl(time.Nanosecond))
 	s.must(s.Store.Pause(s.ctx, mail, queue.PauseOptions{For: time.Nanosecond}))
@@ -329,7 +329,7 @@ func groupBehindBacklog(s *fixture) {
 }
 
 func groupHealth(s *fixture) {
-	s.configure(mail, queue.Settings{GroupConcurrency: 1, GroupRate: 1, GroupPer: 2 * rules.DefaultMaxWait})
+	s.configure(mail, queue.Settings{GroupConcurrency: 1, GroupRate: queue.Rate{Count: 1, Per: 2 * rules.DefaultMaxWait}})
 	s.pauseGroup("p", 0)
 	s.putGrouped("a1 a2 b1 b2 p1")
 	ds := s.claim(mail, queue.ClaimOptions{Max: 9, Lease: queue.NoDeadline})
@@ -352,7 +352,7 @@ func groupHealth(s *fixture) {
 }
 
 func groupWrongClock(s *fixture) {
-	s.configure(mail, queue.Settings{GroupRate: 1, GroupPer: time.Second})
+	s.configure(mail, queue.Settings{GroupRate: queue.Rate{Count: 1, Per: time.Second}})
 	s.putGrouped("a1 a2 b1")
 	s.whileAhead(year, func() {
 		s.pauseGroup("b", minute)
@@ -368,7 +368,7 @@ func groupWrongClock(s *fixture) {
 func groupDrained(s *fixture) {
 	s.putGrouped("a1 b1")
 	s.ack(s.take(mail, "a1").Receipt)
-	s.configure(mail, queue.Settings{GroupRate: 1, GroupPer: 2 * minute})
+	s.configure(mail, queue.Settings{GroupRate: queue.Rate{Count: 1, Per: 2 * minute}})
 	s.ack(s.take(mail, "b1").Receipt)
 	refill := s.Now().Add(2 * minute)
 	s.pauseGroup("c", 0)
@@ -411,8 +411,10 @@ func groupInvalid(s *fixture) {
 		refuses("Group", queue.ErrInvalidName, func() error { return s.Store.Pause(s.ctx, mail, queue.PauseOptions{Group: name}) })
 		refuses("Group", queue.ErrInvalidName, func() error { return s.Store.Resume(s.ctx, mail, queue.ResumeOptions{Group: name}) })
 	}
-	for field, settings := range map[string]queue.Settings{
-		"GroupConcurrency": {GroupConcurrency: -1}, "GroupRate": {GroupRate: 1}, "GroupPer": {GroupRate: 1, GroupPer: -1},
+	for field, settings := range map[string]queue.ConfigureOptions{
+		"GroupConcurrency": {GroupConcurrency: new(-1)},
+		"GroupRate.Count":  {GroupRate: &queue.Rate{Count: 1}},
+		"GroupRate.Per":    {GroupRate: &queue.Rate{Count: 1, Per: -1}},
 	} {
 		refuses(field, queue.ErrInvalid, func() error { return s.Store.Configure(s.ctx, mail, settings) })
 	}

@@ -76,7 +76,7 @@ func healthWaitStart(s *fixture) {
 func healthLimits(s *fixture) {
 	s.pause(spool)
 	s.configure(mail, queue.Settings{Concurrency: 1})
-	s.configure(desk, queue.Settings{Rate: 1, Per: 24 * time.Hour})
+	s.configure(desk, queue.Settings{Rate: queue.Rate{Count: 1, Per: 24 * time.Hour}})
 	for _, name := range []string{mail, desk, spool} {
 		s.puts(name, "a", "b")
 		s.claim(name, queue.ClaimOptions{Lease: year})
@@ -190,7 +190,7 @@ func blockersOfQueue(s *fixture) {
 	urgent := s.put(mail, "urgent", priority(1))
 	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByPriority, Message: urgent.Ref()})
 	s.wantBlocker(mail, "urgent", queue.Blocker{Reason: queue.BlockedByWorkers})
-	s.configure(mail, queue.Settings{Concurrency: 1, Rate: 1, Per: time.Hour})
+	s.configure(mail, queue.Settings{Concurrency: 1, Rate: queue.Rate{Count: 1, Per: time.Hour}})
 	r := s.take(mail, "urgent").Receipt
 	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByConcurrency, Message: urgent.Ref()})
 	s.ack(r)

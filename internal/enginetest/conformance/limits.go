@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -22,9 +23,10 @@ var limitCases = []testCase{
 
 func priority(n int) messageOption { return func(m *queue.Message) { m.Priority = n } }
 
+// configure replaces all the settings of a queue.
 func (s *fixture) configure(name string, settings queue.Settings) {
 	s.Helper()
-	s.must(s.Store.Configure(s.ctx, name, settings))
+	s.must(s.Store.Configure(s.ctx, name, history.Replacing(settings)))
 	equal(s, "settings", s.status(name).Settings, settings)
 }
 
@@ -78,7 +80,7 @@ func limitConcurrency(s *fixture) {
 }
 
 func limitRate(s *fixture) {
-	settings := queue.Settings{Rate: 3, Per: minute}
+	settings := queue.Settings{Rate: queue.Rate{Count: 3, Per: minute}}
 	s.configure(mail, settings)
 	s.puts(mail, "a", "b", "c", "d", "e", "f", "g", "h", "i")
 	s.retry(s.running(), queue.RetryOptions{})
@@ -98,7 +100,7 @@ func limitRate(s *fixture) {
 	s.takes(mail, 9, "f g h")
 }
 
-var limitsOfTwo = map[string]queue.Settings{mail: {Concurrency: 2}, desk: {Rate: 2, Per: minute}}
+var limitsOfTwo = map[string]queue.Settings{mail: {Concurrency: 2}, desk: {Rate: queue.Rate{Count: 2, Per: minute}}}
 
 func limitLoad(s *fixture) {
 	for name, settings := range limitsOfTwo {
@@ -123,11 +125,26 @@ func limitRace(s *fixture) {
 }
 
 func settingsSeparate(s *fixture) {
-	only := []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting, queue.RateSetting}
-	values := []queue.Settings{{Retention: minute}, {Concurrency: 2}, {Rate: 3, Per: time.Hour}}
-	s.allSucceed(len(only), func(i int) error { return s.Store.Configure(s.ctx, mail, values[i], only[i]) })
-	s.is(s.Store.Configure(s.ctx, mail, queue.Settings{}, queue.RateSetting, "speed"), queue.ErrInvalid)
-	equal(s, "settings", s.status(mail).Settings, queue.Settings{Retention: minute, Concurrency: 2, Rate: 3, Per: time.Hour})
-	s.must(s.Store.Configure(s.ctx, mail, queue.Settings{Concurrency: 9}, queue.RetentionSetting, queue.RateSetting))
-	equal(s, "settings", s.status(mail).Settings, queue.Settings{Concurrency: 2})
+	rate, groupRate := queue.Rate{Count: 3, Per: time.Hour}, queue.Rate{Count: 6, Per: minute}
+	each := []queue.ConfigureOptions{
+		{Retention: new(minute)}, {MaxPending: new(9)}, {Concurrency: new(2)}, {Rate: &rate},
+		{GroupConcurrency: new(5)}, {GroupRate: &groupRate}, {FailedNamespace: new("aside")}, {},
+	}
+	want := queue.Settings{Retention: minute, MaxPending: 9, Concurrency: 2, Rate: rate, GroupConcurrency: 5, GroupRate: groupRate}
+	check := func(namespace string) {
+		s.Helper()
+		equal(s, "settings", s.status(mail).Settings, want)
+		equal(s, "namespace", s.status(mail).FailedNamespace, namespace)
+	}
+	s.allSucceed(len(each), func(i int) error { return s.Store.Configure(s.ctx, mail, each[i]) })
+	for _, o := range each {
+		s.must(s.Store.Configure(s.ctx, mail, o))
+		check("aside")
+	}
+	s.is(s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{Concurrency: new(7), FailedNamespace: new("a/")}), queue.ErrInvalidName)
+	check("aside")
+	s.must(s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{Retention: new(time.Duration), Rate: &queue.Rate{}, FailedNamespace: new("")}))
+	want.Retention = 0
+	want.Rate = queue.Rate{}
+	check("")
 }

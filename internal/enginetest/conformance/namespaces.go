@@ -159,7 +159,9 @@ func namespacesAll(s *fixture) {
 
 func namespacesRefused(s *fixture) {
 	for _, space := range []string{"a//b", "/", "bad/", "..", "x/status"} {
-		s.refuses(queue.ErrInvalidName, func() error { return s.Store.SetFailedNamespace(s.ctx, mail, space) })
+		s.refuses(queue.ErrInvalidName, func() error {
+			return s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{FailedNamespace: new(space)})
+		})
 		f := queue.FailedFilter{Namespace: space}
 		_, err := s.Store.LookupFailed(s.ctx, "a", f)
 		s.is(err, queue.ErrInvalidName)
@@ -168,5 +170,7 @@ func namespacesRefused(s *fixture) {
 		_, err = s.Store.ListFailed(s.ctx, f, queue.ListOptions{})
 		s.is(err, queue.ErrInvalidName)
 	}
-	s.refuses(queue.ErrInvalidName, func() error { return s.Store.SetFailedNamespace(s.ctx, "mail/ack", "bad") })
+	s.refuses(queue.ErrInvalidName, func() error {
+		return s.Store.Configure(s.ctx, "mail/ack", queue.ConfigureOptions{FailedNamespace: new("bad")})
+	})
 }

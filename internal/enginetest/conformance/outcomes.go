@@ -173,7 +173,7 @@ func outcomeProgress(s *fixture) {
 }
 
 func outcomeIdle(s *fixture) {
-	s.configure(mail, queue.Settings{Retention: 2 * minute, Rate: 1, Per: time.Second})
+	s.configure(mail, queue.Settings{Retention: 2 * minute, Rate: queue.Rate{Count: 1, Per: time.Second}})
 	s.setPeriodic(every(time.Hour))
 	s.put(mail, "a", unique("u", 2*minute))
 	s.ack(s.running())

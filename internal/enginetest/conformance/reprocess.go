@@ -69,7 +69,7 @@ func failedByQueueAndID(s *fixture) {
 	s.is(s.Store.Purge(s.ctx, queue.Ref{ID: "a"}), queue.ErrInvalidName)
 
 	first := failIn(mail)
-	s.must(s.Store.SetFailedNamespace(s.ctx, mail, "aside"))
+	s.must(s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{FailedNamespace: new("aside")}))
 	second := failIn(mail)
 	equal(s, "by ID", shown(byID), second)
 	equal(s, "by generation", shown(first), first)

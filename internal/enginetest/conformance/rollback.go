@@ -36,7 +36,7 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 	s.load(desk, "i")
 	held := s.load(desk, "r").Receipt
 	named := s.load(desk, "n").Receipt
-	s.configure(spool, queue.Settings{Retention: minute, Rate: 1, Per: minute})
+	s.configure(spool, queue.Settings{Retention: minute, Rate: queue.Rate{Count: 1, Per: minute}})
 	s.flow(node(desk, "parent", with(node(desk, "done"), unique("done", 0)), node(desk, "cancelled")))
 	child := s.load(desk, "done").Receipt
 	return []queue.Change{

@@ -93,8 +93,8 @@ func (x Mix) primeFeatures() (out []Step) {
 			out = append(out, expires, Step{Op: Advance, Delay: x.Unit}, Step{Op: Reap, Queues: x.Queues})
 		}
 		out = append(out,
-			Step{Op: Configure, Queue: first, Settings: queue.Settings{Concurrency: 1}},
-			Step{Op: Configure, Queue: name, Settings: queue.Settings{Rate: 1, Per: x.period()}})
+			Step{Op: Configure, Queue: first, Settings: queue.ConfigureOptions{Concurrency: new(1)}},
+			Step{Op: Configure, Queue: name, Settings: queue.ConfigureOptions{Rate: &queue.Rate{Count: 1, Per: x.period()}}})
 	}
 	if x.has(Pressure) { // leaves a leased message that is late after one Advance
 		first, id := x.Queues[0], x.IDs[len(x.IDs)-1]
@@ -110,8 +110,8 @@ func (x Mix) primeFeatures() (out []Step) {
 			out = append(out, expires, Step{Op: Advance, Delay: x.Unit}, Step{Op: Reap, Queues: x.Queues})
 		}
 		out = append(out,
-			Step{Op: Configure, Queue: name, Settings: queue.Settings{GroupConcurrency: 1}},
-			Step{Op: Configure, Queue: x.Queues[0], Settings: queue.Settings{GroupRate: 1, GroupPer: x.period()}},
+			Step{Op: Configure, Queue: name, Settings: queue.ConfigureOptions{GroupConcurrency: new(1)}},
+			Step{Op: Configure, Queue: x.Queues[0], Settings: queue.ConfigureOptions{GroupRate: &queue.Rate{Count: 1, Per: x.period()}}},
 			Step{Op: Enqueue, Queue: x.Queues[0], IDs: ids, Group: groupNames[0]})
 	}
 	if x.has(Schedules) {
@@ -199,29 +199,31 @@ func (x Mix) flow(rng *rand.Rand, name, id string, depth int) Step {
 }
 
 func (x Mix) settings(st *Step, rng *rand.Rand) {
+	var s queue.Settings
 	if x.has(Outcomes) {
-		st.Settings.Retention = pick(rng, 0, x.period(), 2*x.period())
+		s.Retention = pick(rng, 0, x.period(), 2*x.period())
 	}
 	if x.has(Pressure) {
-		st.Settings.MaxPending = pick(rng, 0, 1, 3)
+		s.MaxPending = pick(rng, 0, 1, 3)
 	}
 	if x.has(Limits) {
-		st.Settings.Concurrency = pick(rng, 0, 0, 1, 2)
+		s.Concurrency = pick(rng, 0, 0, 1, 2)
 		if rng.IntN(2) == 0 {
-			st.Settings.Rate = pick(rng, 1, 1, 2, 3)
-			st.Settings.Per = pick(rng, x.period(), 2*x.period())
+			s.Rate.Count = pick(rng, 1, 1, 2, 3)
+			s.Rate.Per = pick(rng, x.period(), 2*x.period())
 		}
 	}
 	if x.has(Groups) {
-		st.Settings.GroupConcurrency = pick(rng, 0, 1, 2)
+		s.GroupConcurrency = pick(rng, 0, 1, 2)
 		if rng.IntN(2) == 0 {
 			// With a longer period, claims would count again unless a reap has
 			// removed their group. So the period never changes.
-			st.Settings.GroupRate = pick(rng, 1, 1, 2)
-			st.Settings.GroupPer = x.period()
+			s.GroupRate.Count = pick(rng, 1, 1, 2)
+			s.GroupRate.Per = x.period()
 		}
 	}
-	st.Only = pick(rng, nil, nil, []queue.Setting{queue.RateSetting}, []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting})
+	st.Settings = pick(rng, Replacing(s), Replacing(s),
+		queue.ConfigureOptions{Rate: &s.Rate}, queue.ConfigureOptions{Retention: &s.Retention, Concurrency: &s.Concurrency})
 }
 
 // schedule returns a random schedule named "p" or "s". Only "s" sets SkipMissed.

@@ -63,7 +63,7 @@ func (m *Model) join(x *message) {
 // takeTurn is called when x is claimed.
 func (m *Model) takeTurn(x *message) {
 	m.moveToBack(x)
-	if g := m.group(x.queue, x.group); x.group != "" && m.queue(x.queue).settings.GroupRate > 0 {
+	if g := m.group(x.queue, x.group); x.group != "" && m.queue(x.queue).settings.GroupRate.Count > 0 {
 		g.claims = m.groupClaims(*g) + 1
 		g.claimedAt = m.Now
 	}
@@ -71,7 +71,7 @@ func (m *Model) takeTurn(x *message) {
 
 // groupClaims returns the claims that count towards the rate of g.
 func (m *Model) groupClaims(g group) int {
-	if m.past(g.claimedAt + m.queue(g.queue).settings.GroupPer.Milliseconds()) {
+	if m.past(g.claimedAt + m.queue(g.queue).settings.GroupRate.Per.Milliseconds()) {
 		return 0
 	}
 	return g.claims
@@ -108,7 +108,7 @@ func (m *Model) groupBusy(queueName, name string) bool {
 }
 
 func (m *Model) groupAtRate(g group) bool {
-	rate := m.queue(g.queue).settings.GroupRate
+	rate := m.queue(g.queue).settings.GroupRate.Count
 	return rate > 0 && m.groupClaims(g) >= rate
 }
 

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -15,33 +16,26 @@ type claim struct {
 	at    int64
 }
 
+// Replacing returns the options that replace all of a queue's settings with s.
+func Replacing(s queue.Settings) queue.ConfigureOptions {
+	return queue.ConfigureOptions{
+		Retention: &s.Retention, MaxPending: &s.MaxPending, Concurrency: &s.Concurrency, Rate: &s.Rate,
+		GroupConcurrency: &s.GroupConcurrency, GroupRate: &s.GroupRate,
+	}
+}
+
 func (m *Model) configure(st Step) {
-	settings := &m.queue(st.Queue).settings
-	changes := func(s queue.Setting) bool { return st.Only == nil || slices.Contains(st.Only, s) }
-	if changes(queue.RetentionSetting) {
-		settings.Retention = st.Settings.Retention
-	}
-	if changes(queue.MaxPendingSetting) {
-		settings.MaxPending = st.Settings.MaxPending
-	}
-	if changes(queue.ConcurrencySetting) {
-		settings.Concurrency = st.Settings.Concurrency
-	}
-	if changes(queue.RateSetting) {
-		settings.Rate = st.Settings.Rate
-		settings.Per = st.Settings.Per
-	}
-	if changes(queue.GroupConcurrencySetting) {
-		settings.GroupConcurrency = st.Settings.GroupConcurrency
-	}
-	if changes(queue.GroupRateSetting) {
-		settings.GroupRate = st.Settings.GroupRate
-		settings.GroupPer = st.Settings.GroupPer
-	}
-	if settings.GroupRate == 0 {
+	settings, o := &m.queue(st.Queue).settings, st.Settings
+	settings.Retention = *cmp.Or(o.Retention, &settings.Retention)
+	settings.MaxPending = *cmp.Or(o.MaxPending, &settings.MaxPending)
+	settings.Concurrency = *cmp.Or(o.Concurrency, &settings.Concurrency)
+	settings.Rate = *cmp.Or(o.Rate, &settings.Rate)
+	settings.GroupConcurrency = *cmp.Or(o.GroupConcurrency, &settings.GroupConcurrency)
+	settings.GroupRate = *cmp.Or(o.GroupRate, &settings.GroupRate)
+	if settings.GroupRate.Count == 0 {
 		m.forgetGroupClaims(st.Queue)
 	}
-	if settings.Rate == 0 {
+	if settings.Rate.Count == 0 {
 		m.claims = slices.DeleteFunc(m.claims, func(c claim) bool { return c.queue == st.Queue })
 	}
 }
@@ -57,7 +51,7 @@ func (m *Model) freeSlots(name string) int {
 
 // freeRate returns how many more claims the rate limit allows.
 func (m *Model) freeRate(name string) int {
-	free := m.queue(name).settings.Rate
+	free := m.queue(name).settings.Rate.Count
 	if free == 0 {
 		return math.MaxInt
 	}
@@ -70,13 +64,13 @@ func (m *Model) freeRate(name string) int {
 }
 
 func (m *Model) counts(c claim) bool {
-	return m.lasts(c.at + m.queue(c.queue).settings.Per.Milliseconds())
+	return m.lasts(c.at + m.queue(c.queue).settings.Rate.Per.Milliseconds())
 }
 
 // countClaim records a claim. Those that have left the period are forgotten, so
 // a longer period does not bring them back.
 func (m *Model) countClaim(name string) {
-	if m.queue(name).settings.Rate == 0 {
+	if m.queue(name).settings.Rate.Count == 0 {
 		return
 	}
 	m.claims = slices.DeleteFunc(m.claims, func(c claim) bool {

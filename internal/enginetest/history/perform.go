@@ -100,9 +100,9 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	case Resume:
 		err = s.Resume(ctx, st.Queue, queue.ResumeOptions{Group: st.Group})
 	case Namespace:
-		err = s.SetFailedNamespace(ctx, st.Queue, st.Space)
+		err = s.Configure(ctx, st.Queue, queue.ConfigureOptions{FailedNamespace: new(st.Space)})
 	case Configure:
-		err = s.Configure(ctx, st.Queue, st.Settings, st.Only...)
+		err = s.Configure(ctx, st.Queue, st.Settings)
 	case SetPeriodic:
 		var next time.Time
 		next, err = s.SetPeriodic(ctx, periodicOf(st))

@@ -27,7 +27,7 @@ const (
 	Purge          = "purge"
 	Pause          = "pause"
 	Resume         = "resume"
-	Namespace      = "namespace" // SetFailedNamespace
+	Namespace      = "namespace" // Configure with only FailedNamespace
 	Update         = "update"
 	Cancel         = "cancel"
 	RunNow         = "run now"
@@ -78,9 +78,8 @@ type Step struct {
 	Children []Step `json:"children,omitempty"`
 	Optional bool   `json:"optional,omitempty"`
 
-	Schedule Schedule        `json:"schedule,omitzero"` // set, run and delete periodic
-	Settings queue.Settings  `json:"settings,omitzero"` // configure
-	Only     []queue.Setting `json:"only,omitempty"`    // configure
+	Schedule Schedule               `json:"schedule,omitzero"` // set, run and delete periodic
+	Settings queue.ConfigureOptions `json:"settings,omitzero"` // configure
 
 	N      int           `json:"n,omitempty"`      // limit for claim, peek and reap
 	Lease  time.Duration `json:"lease,omitempty"`  // claim, load, extend; 0: no deadline

@@ -41,13 +41,13 @@ func (s *sim) explain(j *job, e queue.Entry) (wait time.Duration, objection stri
 		}
 		return indefinitely, ""
 	case queue.BlockedByRate:
-		return s.explainRate(j, b, "", s.limits.Rate, s.limits.Per)
+		return s.explainRate(j, b, "", s.limits.Rate.Count, s.limits.Rate.Per)
 	case queue.BlockedByGroupPause:
 		return s.explainGroupPause(j, b)
 	case queue.BlockedByGroupConcurrency:
 		return s.explainGroupConcurrency(j)
 	case queue.BlockedByGroupRate:
-		return s.explainRate(j, b, j.message.Group, s.limits.GroupRate, s.limits.GroupPer)
+		return s.explainRate(j, b, j.message.Group, s.limits.GroupRate.Count, s.limits.GroupRate.Per)
 	case queue.BlockedByWorkers:
 		return s.explainWorkers(j)
 	case queue.BlockedByGeneration, queue.BlockedByChildren, queue.BlockedByKey, queue.BlockedByConcurrency, queue.BlockedByPriority:

@@ -160,6 +160,6 @@ func (s *sim) interruptWriter(step int, spring func(*process)) {
 	p := s.start("writer")
 	p.setTrap(step, func() { spring(p) })
 	s.goroutines.Go(func() {
-		_ = p.handle.Store.Configure(context.Background(), "other", queue.Settings{Concurrency: 1}) // fails once p is dead
+		_ = p.handle.Store.Configure(context.Background(), "other", queue.ConfigureOptions{Concurrency: new(1)}) // fails once p is dead
 	})
 }

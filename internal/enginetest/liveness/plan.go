@@ -45,13 +45,13 @@ func newPlan(r dice) plan {
 		bootID:       pick(r, "", "11111111-2222-3333-4444-555555555555"),
 	}
 	if r.chance(0.5) {
-		p.limits.Rate = pick(r, 2, 5)
-		p.limits.Per = pick(r, 5*time.Second, 15*time.Second)
+		p.limits.Rate.Count = pick(r, 2, 5)
+		p.limits.Rate.Per = pick(r, 5*time.Second, 15*time.Second)
 	}
 	p.limits.GroupConcurrency = pick(r, 0, 1)
 	if r.chance(0.5) {
-		p.limits.GroupRate = 1
-		p.limits.GroupPer = pick(r, 5*time.Second, 20*time.Second)
+		p.limits.GroupRate.Count = 1
+		p.limits.GroupRate.Per = pick(r, 5*time.Second, 20*time.Second)
 	}
 	shared := []string{limitedQueue, mainQueue, pausedQueue}
 	p.services = []*service{

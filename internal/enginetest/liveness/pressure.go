@@ -45,7 +45,7 @@ func (s *sim) capQueue(r dice) {
 // setCap tries until it succeeds.
 func (s *sim) setCap(limit int) {
 	configure := func(ctx context.Context, store queue.Store) error {
-		return store.Configure(ctx, sideQueue, queue.Settings{MaxPending: limit}, queue.MaxPendingSetting)
+		return store.Configure(ctx, sideQueue, queue.ConfigureOptions{MaxPending: new(limit)})
 	}
 	for s.call(configure) != nil {
 		s.sleep(5 * time.Second)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
 
@@ -90,7 +91,7 @@ func (s *sim) setUp(r dice) {
 	s.client = s.start("client")
 	s.observer = s.start("observer")
 	s.must(s.call(func(ctx context.Context, store queue.Store) error {
-		return store.Configure(ctx, limitedQueue, s.limits)
+		return store.Configure(ctx, limitedQueue, history.Replacing(s.limits))
 	}))
 	s.setSchedules(r)
 	for _, v := range s.services {

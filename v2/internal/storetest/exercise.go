@@ -176,7 +176,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 			claims := leaveDeadHolder(ctx, dir, "lease")
 			return errors.Join(claims, reap(1, queue.ReapedByWorkerDeath, queue.ReapOptions{}))
 		}},
-		{"failed namespace", func() error { return s.SetFailedNamespace(ctx, "lease", "aside") }},
+		{"failed namespace", func() error { return s.Configure(ctx, "lease", queue.ConfigureOptions{FailedNamespace: new("aside")}) }},
 		{"update", func() error {
 			out, err := s.Update(ctx,
 				queue.RetryChange{Receipt: held[3].Receipt, Options: queue.RetryOptions{MaxFailures: 1}},

@@ -32,7 +32,7 @@ var (
 		ID: "unique", Payload: []byte(`1`), Unique: "https://example.com/1", UniqueFor: time.Minute,
 		Retention: time.Minute, Group: "tenant 1", Priority: 7, Kind: "hook", Headers: map[string]string{"trace": "1"},
 	}
-	EverySetting = queue.Settings{Retention: time.Minute, Concurrency: 5, Rate: 9, Per: time.Hour, GroupConcurrency: 2, GroupRate: 3, GroupPer: time.Minute}
+	EverySetting = queue.ConfigureOptions{Retention: new(time.Minute), Concurrency: new(5), Rate: &queue.Rate{Count: 9, Per: time.Hour}, GroupConcurrency: new(2), GroupRate: &queue.Rate{Count: 3, Per: time.Minute}}
 )
 
 // WithFlow leaves the child a of a flow processing, and b pending.

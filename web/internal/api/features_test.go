@@ -152,6 +152,8 @@ func TestErrorsNameTheField(t *testing.T) {
 	}
 	for _, c := range []struct{ route, body, field, text string }{
 		{"configure", `{"queue":"q","rate":1}`, "rate", "rate and per_ms"},
+		{"configure", `{"queue":"q","per_ms":0}`, "", "rate and per_ms"}, // must not remove the rate
+		{"configure", `{"queue":"q","group_rate":1}`, "group_rate", "group_rate and group_per_ms"},
 		{"configure", `{"queue":"q","retention_ms":9223372036854775807}`, "", "retention_ms is"},
 		{"enqueue", `{"queue":"q","payload":1,"unique_for_ms":1}`, "unique_for_ms", "requires unique"},
 		{"enqueue", `{"queue":"q","payload":1,"unique":"\ud800"}`, "", "unique must be"},

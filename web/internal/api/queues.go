@@ -78,12 +78,12 @@ type configureIn struct {
 }
 
 func configure(ctx context.Context, s *Server, in configureIn) (wire.Settings, error) {
-	settings, only, err := in.Value()
+	o, err := in.Value()
 	if err != nil {
 		return wire.Settings{}, err
 	}
-	if len(only) > 0 {
-		if _, err := s.resolve(ctx, s.Store.Configure(ctx, in.Queue, settings, only...)); err != nil {
+	if o != (queue.ConfigureOptions{}) {
+		if _, err := s.resolve(ctx, s.Store.Configure(ctx, in.Queue, o)); err != nil {
 			return wire.Settings{}, err
 		}
 	}

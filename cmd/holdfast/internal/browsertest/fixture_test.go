@@ -79,7 +79,7 @@ func seedIncident(s queue.Store, scale int) {
 	receipt := claim(s, "reminders", 1)[0].Receipt
 	must(s.Update(ctx, queue.ExtendChange{Receipt: receipt, Lease: 8 * time.Hour, Progress: []byte(`{"sent":40,"of":90}`)}))
 
-	check(s.Configure(ctx, "emails", queue.Settings{Concurrency: 200, Retention: time.Hour}))
+	check(s.Configure(ctx, "emails", queue.ConfigureOptions{Concurrency: new(200), Retention: new(time.Hour)}))
 	seedReports(s)
 }
 

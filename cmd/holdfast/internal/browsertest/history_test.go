@@ -15,7 +15,7 @@ import (
 // attempt, and "upload" has failed after many attempts and steps.
 func seedDeliveries(s queue.Store) {
 	const name = "deliveries"
-	check(s.Configure(ctx, name, queue.Settings{Retention: time.Hour, GroupConcurrency: 1}))
+	check(s.Configure(ctx, name, queue.ConfigureOptions{Retention: new(time.Hour), GroupConcurrency: new(1)}))
 	add := func(m queue.Message) {
 		m.Payload = []byte(`{"url":"https://hooks.example.com/orders"}`)
 		must(s.Enqueue(ctx, name, m))
@@ -135,7 +135,7 @@ func testGroups(p *page) {
 	p.see("dialog", "1 failed message", "globex")
 	p.press("Escape")
 
-	check(p.store.Configure(ctx, "deliveries", queue.Settings{MaxPending: 28}, queue.MaxPendingSetting))
+	check(p.store.Configure(ctx, "deliveries", queue.ConfigureOptions{MaxPending: new(28)}))
 	p.visit("limits")
 	p.see("tr", "deliveries", "full", "1 at once", "28 of 28")
 }

@@ -56,11 +56,11 @@ func testQueueActions(p *page) {
 	p.see("dialog [role=alert]")
 	p.fill("[name=per_ms]", "1m 30s")
 	// Neither the refresh nor the save may undo the other party's edit.
-	check(p.store.Configure(ctx, "reports", queue.Settings{Concurrency: 77}))
+	check(p.store.Configure(ctx, "reports", queue.ConfigureOptions{Concurrency: new(77)}))
 	p.see("td", "77")
 	p.press("Enter")
 	p.wait(`!$("dialog")`)
-	if got, want := p.status("reports").Settings, (queue.Settings{Concurrency: 77, Rate: 30, Per: 90 * time.Second}); got != want {
+	if got, want := p.status("reports").Settings, (queue.Settings{Concurrency: 77, Rate: queue.Rate{Count: 30, Per: 90 * time.Second}}); got != want {
 		p.t.Errorf("settings = %+v, want %+v", got, want)
 	}
 

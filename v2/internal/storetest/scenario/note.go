@@ -102,7 +102,7 @@ var noteScenarios = []Scenario{
 		f := queue.Flow{Queue: "roots", Message: storetest.Small("root"), Children: []queue.Flow{{Queue: "mail", Message: storetest.Small("a")}}}
 		f.Children[0].Message.TTL = time.Minute
 		storetest.Must(t, storetest.Second(s.EnqueueFlow(t.Context(), f)))
-		storetest.Must(t, s.Configure(t.Context(), "mail", queue.Settings{MaxPending: 1}))
+		storetest.Must(t, s.Configure(t.Context(), "mail", queue.ConfigureOptions{MaxPending: new(1)}))
 	}, Steps: []Step{put(storetest.Small("b"))}},
 	{Name: "sweep", Index: storetest.AlwaysFlush, Cold: true, Setup: func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
 		storetest.Inside(s).Options.Clock = anHourAgo

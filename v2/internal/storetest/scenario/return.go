@@ -40,7 +40,7 @@ func withReaped(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 
 // withGroups has two groups under limits, and a message without one.
 func withGroups(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
-	storetest.Must(t, s.Configure(t.Context(), "mail", queue.Settings{GroupConcurrency: 1, GroupRate: 1, GroupPer: time.Hour}))
+	storetest.Must(t, s.Configure(t.Context(), "mail", queue.ConfigureOptions{GroupConcurrency: new(1), GroupRate: &queue.Rate{Count: 1, Per: time.Hour}}))
 	ms := storetest.Smalls(4)
 	for i, group := range []string{"a", "a", "", "b"} {
 		ms[i].Group = group
@@ -117,7 +117,7 @@ var returnScenarios = []Scenario{
 	}},
 	{Name: "failed-namespace", Setup: storetest.WithClaims, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return s.SetFailedNamespace(ctx, "mail", storetest.OtherNamespace)
+			return s.Configure(ctx, "mail", queue.ConfigureOptions{FailedNamespace: new(storetest.OtherNamespace)})
 		},
 		settle("b", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
 			return storetest.Second(s.Fail(ctx, r, queue.FailOptions{Cause: "no"}))
@@ -129,7 +129,7 @@ var returnScenarios = []Scenario{
 		},
 		take(queue.ClaimOptions{Max: 3}),
 		func(ctx context.Context, s *holdfast.Store, _ Receipts) error {
-			return s.Configure(ctx, "mail", queue.Settings{GroupConcurrency: 2})
+			return s.Configure(ctx, "mail", queue.ConfigureOptions{GroupConcurrency: new(2)})
 		},
 	}},
 	{Name: "update", Setup: storetest.WithClaims, Steps: []Step{

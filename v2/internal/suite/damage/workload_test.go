@@ -64,7 +64,7 @@ func newLedger(t *testing.T, seed uint64) *ledger {
 	holders := storetest.OwnHolders(&o)
 	defer holders.CloseAll()
 	w := &workload{Rand: rand.New(rand.NewPCG(seed, 0)), store: must(holdfast.Create(ctx, dir, o))}
-	check(w.store.Configure(ctx, "kept", queue.Settings{Retention: time.Hour, GroupConcurrency: 2}))
+	check(w.store.Configure(ctx, "kept", queue.ConfigureOptions{Retention: new(time.Hour), GroupConcurrency: new(2)}))
 	must(w.store.SetPeriodic(ctx, queue.Periodic{Queue: "kept", Name: "daily", Every: 24 * time.Hour, Message: queue.Message{Payload: []byte("0")}}))
 	for _, name := range []string{"cleared", "deleted"} {
 		w.enqueue(name)

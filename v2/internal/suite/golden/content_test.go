@@ -26,6 +26,15 @@ func export(t *testing.T, s queue.Store) (records []core.Record) {
 	return records
 }
 
+// flatSettings is queue.Settings as the expected files spell it.
+type flatSettings struct {
+	Retention                     time.Duration
+	MaxPending, Concurrency, Rate int
+	Per                           time.Duration
+	GroupConcurrency, GroupRate   int
+	GroupPer                      time.Duration
+}
+
 // describe returns a value as text. It leaves out zero fields, so that a field of a
 // later release does not change the text of an earlier store.
 func describe(v reflect.Value) string {
@@ -34,6 +43,10 @@ func describe(v reflect.Value) string {
 		return fmt.Sprint(x.UnixMilli())
 	case []byte, string:
 		return fmt.Sprintf("%q", x)
+	case queue.Settings:
+		return describe(reflect.ValueOf(flatSettings{
+			x.Retention, x.MaxPending, x.Concurrency, x.Rate.Count, x.Rate.Per, x.GroupConcurrency, x.GroupRate.Count, x.GroupRate.Per,
+		}))
 	}
 	var parts []string
 	switch v.Kind() {

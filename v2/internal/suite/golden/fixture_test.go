@@ -121,7 +121,7 @@ func (f fixture) fillStates() {
 	f.start("attempts", queue.Message{ID: "no-boot-clock"})
 	f.clock.BootID = bootID
 
-	check(f.SetFailedNamespace(ctx, "bounces", "dead"))
+	check(f.Configure(ctx, "bounces", queue.ConfigureOptions{FailedNamespace: new("dead")}))
 	bounced := f.start("bounces", queue.Message{ID: "bounced", Key: "k", Kind: "mail"})
 	must(f.Update(ctx, queue.ReapChange{Receipt: bounced}))
 	check(f.Release(ctx, f.load("bounces", "bounced"), queue.ReleaseOptions{}))
@@ -154,7 +154,7 @@ func (f fixture) fillCounters() {
 	f.add("bin", queue.Message{ID: "superseded", IfExists: queue.Replace, Payload: []byte("2")})
 	must(f.Clear(ctx, "bin", queue.ClearOptions{}))
 
-	check(f.Configure(ctx, "kept", queue.Settings{Retention: 24 * time.Hour}))
+	check(f.Configure(ctx, "kept", queue.ConfigureOptions{Retention: new(24 * time.Hour)}))
 	check(f.AckWithResult(ctx, f.start("kept", queue.Message{ID: "twice", Unique: "done", UniqueFor: 24 * time.Hour}), []byte(`"first"`)))
 	check(f.AckWithResult(ctx, f.start("kept", queue.Message{ID: "twice"}), []byte(`"second"`)))
 	must(f.Cancel(ctx, f.add("kept", queue.Message{ID: "cancelled"})))
@@ -165,8 +165,8 @@ func (f fixture) fillCounters() {
 
 func (f fixture) fillLimits() {
 	ctx := f.ctx
-	check(f.Configure(ctx, "limited", queue.Settings{
-		MaxPending: 100, Concurrency: 5, Rate: 9, Per: time.Hour, GroupConcurrency: 2, GroupRate: 1, GroupPer: time.Hour,
+	check(f.Configure(ctx, "limited", queue.ConfigureOptions{
+		MaxPending: new(100), Concurrency: new(5), Rate: &queue.Rate{Count: 9, Per: time.Hour}, GroupConcurrency: new(2), GroupRate: &queue.Rate{Count: 1, Per: time.Hour},
 	}))
 	f.add("limited", queue.Message{ID: "drained", Group: "drained"})
 	check(f.Ack(ctx, must(f.Claim(ctx, "limited", queue.ClaimOptions{})).Deliveries[0].Receipt))
@@ -194,7 +194,7 @@ func (f fixture) fillSchedules() {
 
 func (f fixture) fillFlows() {
 	ctx := f.ctx
-	check(f.SetFailedNamespace(ctx, "children", "dead"))
+	check(f.Configure(ctx, "children", queue.ConfigureOptions{FailedNamespace: new("dead")}))
 	flow := func(parent queue.Message, children ...string) {
 		parent.Payload = one
 		flow := queue.Flow{Queue: "parents", Message: parent}

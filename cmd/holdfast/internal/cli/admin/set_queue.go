@@ -3,13 +3,13 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
@@ -22,7 +22,8 @@ import (
 
 // setQueue shows the settings of one queue, or changes them.
 func setQueue(ctx context.Context, sess *session.Session, name string, args []string) error {
-	if _, err := editQueue(queue.QueueStatus{}, args); err != nil {
+	o, err := parseQueueSettings(args)
+	if err != nil {
 		return err
 	}
 	if err := rules.CheckQueue(name); err != nil {
@@ -32,90 +33,98 @@ func setQueue(ctx context.Context, sess *session.Session, name string, args []st
 	if len(args) == 0 {
 		open = sess.WithReadOnly
 	}
-	var only []queue.Setting
-	for _, arg := range args {
-		if setting, _, _ := strings.Cut(arg, "="); setting != "failed_namespace" {
-			only = append(only, queue.Setting(setting))
-		}
-	}
 	return clierr.With(open(ctx, func(s session.Store) error {
+		sess.WarnMisspelled(ctx, s, name)
+		// Reading first means that no error can follow a successful change.
 		st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
 		if err != nil {
 			return err
 		}
-		q, err := editQueue(st.Queues[name], args)
-		if err != nil {
-			return err
-		}
-		if len(only) > 0 {
-			if _, err := ops.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...)); err != nil {
-				return err
-			}
-			ctx = context.WithoutCancel(ctx) // an interrupt must not leave it half done
-		}
-		if len(only) < len(args) {
-			if _, err := ops.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace)); err != nil {
-				return err
-			}
-		}
 		if len(args) > 0 {
+			if _, err := ops.Resolve(ctx, s, s.Configure(ctx, name, o)); err != nil {
+				return err
+			}
 			sess.RecordChange("set", strings.Join(args, " ")+" of "+name)
 		}
-		printQueueSettings(sess, name, q)
+		printQueueSettings(sess, name, configured(st.Queues[name], o))
 		return nil
 	}), clierr.Details{Queue: name})
 }
 
-// editQueue applies NAME=VALUE arguments to q.
-func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err error) {
+// parseQueueSettings parses and validates NAME=VALUE arguments.
+func parseQueueSettings(args []string) (o queue.ConfigureOptions, err error) {
 	for _, arg := range args {
 		name, value, ok := strings.Cut(arg, "=")
-		switch s := &q.Settings; name {
+		switch name {
 		case "failed_namespace":
-			q.FailedNamespace = value
+			o.FailedNamespace = &value
 		case "retention":
-			s.Retention, err = session.ParseDuration(value)
+			o.Retention, err = parseNew(session.ParseDuration, value)
 		case "max_pending":
-			s.MaxPending, err = strconv.Atoi(value)
+			o.MaxPending, err = parseNew(strconv.Atoi, value)
 		case "concurrency":
-			s.Concurrency, err = strconv.Atoi(value)
+			o.Concurrency, err = parseNew(strconv.Atoi, value)
 		case "rate":
-			s.Rate, s.Per, ok = parseRate(value)
+			o.Rate, ok = parseRate(value)
 		case "group_concurrency":
-			s.GroupConcurrency, err = strconv.Atoi(value)
+			o.GroupConcurrency, err = parseNew(strconv.Atoi, value)
 		case "group_rate":
-			s.GroupRate, s.GroupPer, ok = parseRate(value)
+			o.GroupRate, ok = parseRate(value)
 		default:
 			ok = false
 		}
 		if !ok || err != nil {
-			return q, clierr.Usagef("invalid setting %q; examples are failed_namespace=NAME, retention=24h, max_pending=1000, concurrency=4 and rate=30/1s", arg)
+			return o, clierr.Usagef("invalid setting %q; examples are failed_namespace=NAME, retention=24h, max_pending=1000, concurrency=4 and rate=30/1s", arg)
 		}
-		if bad, ok := errors.AsType[*queue.FieldError](validate.Settings(q.Settings)); ok {
-			bad.Field = name
-			return q, bad
+		if err := validate.ConfigureOptions(o); err != nil {
+			if bad, ok := errors.AsType[*queue.FieldError](err); ok {
+				bad.Field = name
+			}
+			return o, err
 		}
 	}
-	return q, rules.CheckNamespace(q.FailedNamespace)
+	return o, nil
+}
+
+// parseNew returns a pointer to the parsed text.
+func parseNew[T any](parse func(string) (T, error), text string) (*T, error) {
+	value, err := parse(text)
+	return &value, err
+}
+
+// configured returns q as it is after a Configure with o.
+func configured(q queue.QueueStatus, o queue.ConfigureOptions) queue.QueueStatus {
+	s := &q.Settings
+	q.FailedNamespace = *cmp.Or(o.FailedNamespace, &q.FailedNamespace)
+	s.Retention = *cmp.Or(o.Retention, &s.Retention)
+	s.MaxPending = *cmp.Or(o.MaxPending, &s.MaxPending)
+	s.Concurrency = *cmp.Or(o.Concurrency, &s.Concurrency)
+	s.Rate = *cmp.Or(o.Rate, &s.Rate)
+	s.GroupConcurrency = *cmp.Or(o.GroupConcurrency, &s.GroupConcurrency)
+	s.GroupRate = *cmp.Or(o.GroupRate, &s.GroupRate)
+	return q
 }
 
 // parseRate parses 0, or a rate such as 30/1s or 30/s.
-func parseRate(text string) (n int, per time.Duration, ok bool) {
+func parseRate(text string) (_ *queue.Rate, ok bool) {
+	if text == "0" {
+		return &queue.Rate{}, true
+	}
 	count, period, _ := strings.Cut(text, "/")
 	if slices.Contains([]string{"s", "m", "h", "d"}, period) {
 		period = "1" + period
 	}
 	n, countErr := strconv.Atoi(count)
 	per, periodErr := session.ParseDuration(period)
-	return n, per, text == "0" || countErr == nil && periodErr == nil && n > 0 && per > 0
+	return &queue.Rate{Count: n, Per: per}, countErr == nil && periodErr == nil && n > 0 && per > 0
 }
 
 // rateText is the inverse of parseRate.
-func rateText(n int, per time.Duration) string {
-	if n == 0 {
+func rateText(r queue.Rate) string {
+	if r.Count == 0 {
 		return "0"
 	}
-	return fmt.Sprint(n, "/", per)
+	return fmt.Sprint(r.Count, "/", r.Per)
 }
 
 func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus) {
@@ -128,6 +137,6 @@ func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus)
 		}{name, q.FailedNamespace, wire.SettingsOf(s)})
 		return
 	}
-	sess.Printf("failed_namespace=%s\nretention=%s\nmax_pending=%d\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.MaxPending, s.Concurrency, rateText(s.Rate, s.Per))
-	sess.Printf("group_concurrency=%d\ngroup_rate=%s\n", s.GroupConcurrency, rateText(s.GroupRate, s.GroupPer))
+	sess.Printf("failed_namespace=%s\nretention=%s\nmax_pending=%d\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.MaxPending, s.Concurrency, rateText(s.Rate))
+	sess.Printf("group_concurrency=%d\ngroup_rate=%s\n", s.GroupConcurrency, rateText(s.GroupRate))
 }

@@ -146,14 +146,14 @@ func SettingsText(s queue.Settings) []string {
 	if s.Concurrency != 0 {
 		words = append(words, fmt.Sprint("concurrency=", s.Concurrency))
 	}
-	if s.Rate != 0 {
-		words = append(words, fmt.Sprint("rate=", s.Rate, "/", s.Per))
+	if s.Rate.Count != 0 {
+		words = append(words, fmt.Sprint("rate=", s.Rate.Count, "/", s.Rate.Per))
 	}
 	if s.GroupConcurrency != 0 {
 		words = append(words, fmt.Sprint("group_concurrency=", s.GroupConcurrency))
 	}
-	if s.GroupRate != 0 {
-		words = append(words, fmt.Sprint("group_rate=", s.GroupRate, "/", s.GroupPer))
+	if s.GroupRate.Count != 0 {
+		words = append(words, fmt.Sprint("group_rate=", s.GroupRate.Count, "/", s.GroupRate.Per))
 	}
 	return words
 }

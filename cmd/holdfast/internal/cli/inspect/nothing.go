@@ -29,7 +29,7 @@ func NothingDue(ctx context.Context, sess *session.Session, s session.Store, nam
 	f := clierr.Details{Ready: q.Ready, Processing: q.Processing, Blocked: q.Blocked, Scheduled: q.Scheduled, Overdue: q.Overdue}
 	if q.Paused {
 		nothing = fmt.Errorf("%w: it is paused", nothing)
-	} else if limits := q.Settings; q.Ready > 0 && limits.Rate|limits.Concurrency != 0 {
+	} else if limits := q.Settings; q.Ready > 0 && limits.Rate.Count|limits.Concurrency != 0 {
 		limits.Retention = 0
 		nothing = fmt.Errorf("%w: it is limited by %s", nothing, strings.Join(display.SettingsText(limits), " "))
 	} else {

@@ -52,7 +52,7 @@ func (f *uncertainStore) Cancel(context.Context, queue.Ref) (bool, error) {
 	return false, f.err(queue.UncertainError{Applied: []queue.Applied{{Cancelling: true}}})
 }
 
-func (f *uncertainStore) Configure(context.Context, string, queue.Settings, ...queue.Setting) error {
+func (f *uncertainStore) Configure(context.Context, string, queue.ConfigureOptions) error {
 	return f.err(queue.UncertainError{})
 }
 
@@ -89,10 +89,6 @@ func (f *uncertainStore) LookupFailed(_ context.Context, name string, o queue.Fa
 }
 
 func (f *uncertainStore) Pause(context.Context, string, queue.PauseOptions) error {
-	return f.err(queue.UncertainError{})
-}
-
-func (f *uncertainStore) SetFailedNamespace(context.Context, string, string) error {
 	return f.err(queue.UncertainError{})
 }
 
