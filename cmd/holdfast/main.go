@@ -1,7 +1,7 @@
 //go:build unix
 
 // Holdfast operates a durable JSON queue on the local filesystem.
-// Run "holdfast --help" for the list of commands.
+// Run "holdfast help commands" for the list of commands.
 package main
 
 import (

@@ -71,7 +71,7 @@ func TestCommandsInAndroidSandbox(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "store")
 		from, failed := clitest.ImportDirs(t, map[string]string{"q/d.processing": "4", "q/.fs-safe-retirements/d.json/entry": "5"})
 		p.must(nil, "--dir", dir, "init")
-		out, err := p.command("--dir", dir, "import-v1", "--from", from, "--failed", failed, "--queue", "old", "--i-have-stopped-old-programs").CombinedOutput()
+		out, err := p.command("--dir", dir, "import-v1", "--from", from, "--failed", failed, "--queue", "old", "--all-stopped").CombinedOutput()
 		if got := sandbox.Trapped(string(out), err); got != "renameat2" {
 			t.Errorf("trapped %q, want renameat2: import-v1 is documented to need Android 9\n%s", got, out)
 		}
@@ -106,7 +106,7 @@ func TestSubprocessesInAndroidSandbox(t *testing.T) {
 		p.must(nil, "--dir", dir, "init")
 		p.must(nil, "--dir", dir, "enqueue", "mail", "1", "--id", "a")
 		// The child command waits forever.
-		_, errs := p.must(nil, "--dir", dir, "work", "mail", "--until-complete", "--timeout", "100ms", "--max-failures", "1",
+		_, errs := p.must(nil, "--dir", dir, "work", "mail", "--until-complete", "--attempt-timeout", "100ms", "--max-failures", "1",
 			"--", p.path, "--dir", dir, "wait", "mail")
 		if !strings.Contains(errs, "timed out: ") {
 			t.Errorf("the timeout was not reported:\n%s", errs)

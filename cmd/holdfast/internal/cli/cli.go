@@ -68,7 +68,7 @@ func newRoot(sess *session.Session) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "holdfast",
 		Short:         "A durable JSON queue on plain files, SQLite, or Redis and Valkey",
-		Long:          rootHelp,
+		Example:       quickStart,
 		Version:       versionOf(debug.ReadBuildInfo()).String(),
 		SilenceErrors: true,
 		SilenceUsage:  true,

@@ -67,6 +67,8 @@ var synonyms = map[string][]string{
 	"claim":     {"dequeue", "pop", "receive"},
 	"status":    {"queues", "info"},
 	"health":    {"healthz", "why"},
+	"ls":        {"list"},
+	"set":       {"limit", "configure", "config"},
 	"show":      {"history", "attempts"},
 	"serve":     {"dashboard", "ui", "web"},
 	"failed":    {"purge", "dlq"},

@@ -208,7 +208,7 @@ func TestUsageIsCheckedBeforeTheStore(t *testing.T) {
 		{"extend"}, {"extend", "r", "--lease", "0"}, {"release", "r", "--delay", "x"},
 		{"reap", "--limit", "0"}, {"reap", "--limit", "10001"}, {"reap", "--max-expiries", "0"},
 		{"reprocess", "q", "m", "--all"}, {"reprocess", "--all", "--match", "x"}, {"reprocess", "--match", ""}, {"reprocess", "m", "--all", "--queue", "q"},
-		{"wait", "--timeout", "soon"}, {"wait", "--message", "m"}, {"wait", "a", "b", "--message", "m"}, {"wait", "a", "--message", ""},
+		{"wait", "--timeout", "soon"}, {"outcome", "a", "m", "--timeout", "1s"}, {"outcome", "a", "m", "--wait", "--timeout", "soon"},
 		{"status", "--interval", "1s"}, {"status", "--watch", "--interval", "1ms"}, {"status", "--watch", "--interval", "x"},
 		{"ls", "--overdue", "--limit", "1"}, {"ls", "--overdue", "a", "b"}, {"cursor"}, {"resume"},
 		{"set", "--queue", "a", "on_dead_owner=stop"}, {"set", "failed_namespace=x"},

@@ -50,7 +50,7 @@ var operandSpecs = map[string]operandSpec{
 	"forget": {sources: []nameSource{queueNames}},
 	"cancel": {[]nameSource{queueNames, liveIDs}, true}, "run-now": {[]nameSource{queueNames, liveIDs}, true},
 	"periodic run": {sources: []nameSource{queueNames}},
-	"periodic set": {sources: []nameSource{queueNames}}, "periodic delete": {sources: []nameSource{queueNames}}, "periodic list": {[]nameSource{queueNames}, true},
+	"periodic set": {sources: []nameSource{queueNames}}, "periodic delete": {sources: []nameSource{queueNames}}, "periodic ls": {[]nameSource{queueNames}, true},
 	"pause": {[]nameSource{queueNames}, true}, "resume": {[]nameSource{queueNames}, true}, "wait": {[]nameSource{queueNames}, true},
 	"status": {[]nameSource{queueNames}, true}, "health": {[]nameSource{queueNames}, true}, "reap": {[]nameSource{queueNames}, true},
 	"failed groups": {sources: []nameSource{queueNames}},

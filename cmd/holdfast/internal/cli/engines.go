@@ -18,7 +18,7 @@ var (
 	fileFlags    = []string{"orphans", "resume"}
 
 	// Other engines ignore these flags, so a script can change engine by URL alone.
-	ignoredFlags = []string{"allow-unsafe-root", "on-dead-owner", "recover", "workers"}
+	ignoredFlags = []string{"allow-unsafe-root", "on-dead-owner", "recover"}
 
 	// storelessCommands ignore the store that the environment names.
 	storelessCommands = []string{"completion", "copy", "demo", "help", "salvage", "step", "tree", "version", cobra.ShellCompRequestCmd}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/wire"
 )
 
 func testRoot() *cobra.Command { return newRoot(session.New(nil, io.Discard, io.Discard)) }
@@ -50,7 +52,7 @@ func checkExamples(text string) error {
 
 func TestHelp(t *testing.T) {
 	testrun.StartsProcess(t)
-	if err := checkExamples(rootHelp); err != nil {
+	if err := checkExamples(quickStart); err != nil {
 		t.Error(err)
 	}
 	for _, c := range visibleCommands() {
@@ -58,9 +60,52 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%s needs a summary, a description and valid examples: %v", c.CommandPath(), err)
 		}
 	}
-	for _, bad := range []string{"nosuch", "failed nosuch", "ls q --nosuch", "show q", "work q --timeout soon -- true"} {
+	for _, bad := range []string{"nosuch", "failed nosuch", "ls q --nosuch", "show q", "work q --attempt-timeout soon -- true"} {
 		if checkExamples("  holdfast "+bad) == nil {
 			t.Errorf("%q was accepted", bad)
+		}
+	}
+}
+
+// helpText returns what the arguments print.
+func helpText(t *testing.T, args ...string) string {
+	t.Helper()
+	var out bytes.Buffer
+	if code := Run(t.Context(), session.New(nil, &out, &out), args); code != 0 {
+		t.Fatalf("%q exited with %d: %s", args, code, &out)
+	}
+	return out.String()
+}
+
+func TestMainHelpFitsOnOneScreen(t *testing.T) {
+	main := helpText(t, "--help")
+	lines := slices.Collect(strings.Lines(main))
+	if len(lines) > 24 || slices.ContainsFunc(lines, func(l string) bool { return len(l) > helpWidth+1 }) {
+		t.Errorf("the main help exceeds 24 lines of %d columns:\n%s", helpWidth, main)
+	}
+	for _, e := range everyday {
+		if c, _, err := testRoot().Find([]string{e.command}); err != nil || !c.IsAvailableCommand() {
+			t.Errorf("the main help lists %s, which is not a command", e.command)
+		}
+	}
+	all := helpText(t, "help", "commands")
+	for _, c := range testRoot().Commands() {
+		if !c.Hidden && !strings.Contains(all, "\n  "+c.Name()+" ") {
+			t.Errorf("help commands omits %s", c.Name())
+		}
+	}
+}
+
+func TestTopicsListEveryJSONField(t *testing.T) {
+	for topic, value := range map[string]any{"envelopes": wire.Flow{}, "output": session.ErrorLine{}} {
+		text := helpText(t, "help", topic)
+		for _, f := range wire.Fields(reflect.TypeOf(value)) {
+			if !regexp.MustCompile(`(?m)^  ` + f.JSON + ` +\S`).MatchString(text) {
+				t.Errorf("help %s does not describe %s; does it have a doc tag?", topic, f.JSON)
+			}
+		}
+		if left := regexp.MustCompile(`\{\w+ fields\}`).FindString(text); left != "" {
+			t.Errorf("help %s has the placeholder %s", topic, left)
 		}
 	}
 }

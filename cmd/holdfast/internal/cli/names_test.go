@@ -66,7 +66,7 @@ func TestInvalidNamesAreRefused(t *testing.T) {
 		{"invalid_name", []string{"reap", "a", "status"}},
 		{"invalid_name", []string{"wait", "a", "status"}},
 		{"invalid_name", []string{"ls", "status", "--overdue"}},
-		{"invalid_name", []string{"wait", "a", "--message", "x."}},
+		{"invalid_name", []string{"outcome", "a", "x.", "--wait"}},
 		{"invalid_name", []string{"set", "--queue", "status"}},
 		{"invalid_name", []string{"set", "--queue", "a", "failed_namespace=a/"}},
 		{"invalid_name", []string{"reprocess", "--all", "--queue", "status"}},

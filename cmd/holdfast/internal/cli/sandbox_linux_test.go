@@ -110,7 +110,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	for at, from := range []string{dir + "-copy", "-"} { // the last --dir wins
 		run(tape, 0, "restore", from, "--dir", dir+"-restored"+string(rune('0'+at)))
 	}
-	run("", 0, "copy", "--dir=", "--from", dir, "--to", "sqlite:"+dir+".db", "--yes")
+	run("", 0, "copy", "--dir=", "--from", dir, "--to", "sqlite:"+dir+".db", "--all-stopped")
 	run("", 0, "salvage", "--dir=", "--from", dir, "--to", dir+"-salvaged")
 	run("", 0, "recover")
 	run("", 0, "set", "on_dead_owner=recover")
@@ -118,9 +118,9 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 		"q/a.json": "1", "q/b.processing": "2", "f/c.json": "3", "q/" + clitest.ImportLock: "{",
 		"q/d.processing": "4", "q/.fs-safe-retirements/d.json/entry": "5",
 	})
-	run("", 3, "import-v1", "--from", from, "--failed", failed, "--queue", "old", "--i-have-stopped-old-programs")
+	run("", 3, "import-v1", "--from", from, "--failed", failed, "--queue", "old", "--all-stopped")
 	run("", 0, "import-v1", "--from", from, "--failed", failed, "--queue", "old", "--dry-run", "--remove-lock", clitest.ImportLock)
-	run("", 0, "import-v1", "--from", from, "--failed", failed, "--queue", "old", "--i-have-stopped-old-programs", "--remove-lock", clitest.ImportLock)
+	run("", 0, "import-v1", "--from", from, "--failed", failed, "--queue", "old", "--all-stopped", "--remove-lock", clitest.ImportLock)
 	run("", 1, "import-v1", "--abandon", "--queue", "old")
 	run("", 0, "import-v1", "--from", from, "--remove-source", "--yes")
 	run("", 0, "doctor", "--skip", "hard_link", "--skip", "rename_no_replace") // under Termux the second is left out anyway

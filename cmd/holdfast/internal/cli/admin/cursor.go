@@ -37,6 +37,7 @@ how far it has read its source. Exits with 1 if the queue has no cursor.`,
 						return err
 					}
 					if text == "" {
+						sess.WarnMisspelled(ctx, s, name)
 						return clierr.Nothingf("queue %s has no cursor", name)
 					}
 					printCursor(sess, name, text)
@@ -47,6 +48,7 @@ how far it has read its source. Exits with 1 if the queue has no cursor.`,
 				return err
 			}
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
+				sess.WarnMisspelled(ctx, s, name)
 				_, err := ops.Apply(ctx, s, queue.CursorChange{Queue: name, Cursor: text})
 				if err != nil {
 					return err

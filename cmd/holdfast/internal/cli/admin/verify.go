@@ -59,7 +59,7 @@ prevented the check.`,
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&v.Workers, "workers", 0, "check `N` payloads at once, 1 to 64 (default: one per CPU, up to 8)")
+	cmd.Flags().IntVarP(&v.Workers, "concurrency", "c", 0, "check `N` payloads at once, 1 to 64 (default: one per CPU, up to 8) (file engine)")
 	return cmd
 }
 

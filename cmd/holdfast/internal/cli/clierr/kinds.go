@@ -62,7 +62,7 @@ var Kinds = []Kind{
 	{ErrEmpty, "empty", ExitNothing, "holdfast status {queue} {store}"},
 	{errNothing, "nothing", ExitNothing, FallbackCommand},
 	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} {store}"},
-	{ErrLive, "live", ExitNothing, "holdfast wait {queue} --message {id} {store}"},
+	{ErrLive, "live", ExitNothing, "holdfast outcome {queue} {id} --wait {store}"},
 	{ErrFailed, "message_failed", ExitFailed, "holdfast failed show {name} --namespace {namespace} {store}"},
 	{ErrCancelled, "message_cancelled", ExitCancelled, ""},
 	{ErrExpired, "message_expired", ExitExpired, ""},

@@ -42,9 +42,9 @@ fails and the exit code is 5; any printed receipts are still valid.`,
 			case err != nil:
 				return err
 			case n < 1:
-				return clierr.Usagef("-n %d: must be at least 1", n)
+				return clierr.Usagef("--limit %d: must be at least 1", n)
 			case payload && n != 1:
-				return clierr.Usagef("--payload requires -n 1")
+				return clierr.Usagef("--payload requires --limit 1")
 			case payload && sess.JSON:
 				return clierr.Usagef("use --payload or --json, not both")
 			}
@@ -73,7 +73,7 @@ fails and the exit code is 5; any printed receipts are still valid.`,
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
-	cmd.Flags().IntVarP(&n, "number", "n", 1, "claim up to `N` messages")
+	cmd.Flags().IntVarP(&n, "limit", "n", 1, "claim up to `N` messages")
 	leaseFlags(cmd, &lease, &label, &payload)
 	return cmd
 }

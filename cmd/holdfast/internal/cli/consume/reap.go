@@ -56,7 +56,7 @@ keys. Exits with 1 if there was no lease to end.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&o.Limit, "limit", rules.DefaultReapLimit, "end at most `N` leases")
+	flags.IntVarP(&o.Limit, "limit", "n", rules.DefaultReapLimit, "end at most `N` leases")
 	flags.Uint64Var(&o.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times without a new checkpoint")
 	flags.StringArrayVar(&receipts, "receipt", nil, "end the lease of this `RECEIPT` now; may be repeated")
 	return cmd
@@ -65,6 +65,7 @@ keys. Exits with 1 if there was no lease to end.`,
 // reapExpired ends expired leases and those of dead holders.
 func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions) error {
 	return sess.WithChange(ctx, func(s session.Store) error {
+		sess.WarnMisspelled(ctx, s, o.Queues...)
 		reaped, err := s.Reap(ctx, o)
 		u, err := ops.Resolve(ctx, s, err)
 		if err != nil {
@@ -95,6 +96,7 @@ func reapNamed(sess *session.Session, cmd *cobra.Command, given []string, o queu
 	return eachReceipt(sess, cmd, given, "reaped", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 		o := o
 		o.Receipt = &r
+		sess.WarnMisspelled(ctx, s, o.Queues...)
 		reaped, err := s.Reap(ctx, o)
 		u, err := ops.Resolve(ctx, s, err)
 		if u != nil {

@@ -95,7 +95,7 @@ func TestSkipDamaged(t *testing.T) {
 	for _, args := range [][]string{
 		{"backup", filepath.Join(dir, "backup"), "--store", s.Dir},
 		{"restore", flipped, "--store", filepath.Join(dir, "restored")},
-		{"copy", "--from", s.Dir, "--to", filepath.Join(dir, "copied"), "--yes"},
+		{"copy", "--from", s.Dir, "--to", filepath.Join(dir, "copied"), "--all-stopped"},
 	} {
 		if got := r.Run(args...); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "chat/m") || !strings.Contains(got.Err, "--skip-damaged") {
 			t.Errorf("%s: %+v", args[0], got)

@@ -24,9 +24,10 @@ import (
 
 type command struct {
 	*session.Session
-	from, to     storeurl.URL
-	yes, restart bool
-	skipDamaged  bool
+	from, to    storeurl.URL
+	allStopped  bool
+	restart     bool
+	skipDamaged bool
 
 	phase   transfer.Phase // of the last progress line
 	printed time.Time
@@ -49,7 +50,7 @@ has been verified. After an interruption, run the same command to resume.
 To keep a password off the command line, put that URL in HOLDFAST_STORE and omit
 its flag.`,
 		Example: `  holdfast copy --from ./jobs --to redis://localhost:6379
-  holdfast copy --from ./jobs --to sqlite:jobs.db --yes`,
+  holdfast copy --from ./jobs --to sqlite:jobs.db --all-stopped`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.parseStores(from, to); err != nil {
@@ -65,7 +66,7 @@ its flag.`,
 	flags := cmd.Flags()
 	flags.StringVar(&from, "from", "", "the `URL` of the source")
 	flags.StringVar(&to, "to", "", "the `URL` of the destination")
-	flags.BoolVar(&c.yes, "yes", false, "confirm that all clients of the source are stopped; required without a terminal")
+	flags.BoolVar(&c.allStopped, "all-stopped", false, "confirm that all clients of the source are stopped; required without a terminal")
 	flags.BoolVar(&c.restart, "restart", false, "discard an unfinished copy in the destination instead of resuming it")
 	skipDamagedFlag(cmd, &c.skipDamaged)
 	return cmd
@@ -97,9 +98,9 @@ func (c *command) parse(flag, text string) (u storeurl.URL, err error) {
 
 func (c *command) run(ctx context.Context, source session.Store) error {
 	switch {
-	case c.yes:
+	case c.allStopped:
 	case !c.IsTerminal(c.In):
-		return clierr.Usagef("stop all producers and workers of the source, then confirm that with --yes")
+		return clierr.Usagef("stop all producers and workers of the source, then confirm that with --all-stopped")
 	case !c.Confirm(fmt.Sprintf("are all producers and workers of %s stopped?", display.Printable(c.from.String()))):
 		return fmt.Errorf("nothing was copied: %w", clierr.ErrDeclined)
 	}

@@ -64,7 +64,7 @@ func (f *fixture) overwrite(dir, pattern string) {
 
 func TestConfirmation(t *testing.T) {
 	f := newFixture(t, 2)
-	f.copy(clierr.ExitUsage, "--yes")
+	f.copy(clierr.ExitUsage, "--all-stopped")
 	f.TTY = true
 	f.copy(clierr.ExitRefused, "stopped? [y/N]")
 	if _, err := os.Stat(f.to); err == nil {
@@ -79,7 +79,7 @@ func TestSameStoreUnderTwoURLs(t *testing.T) {
 	f := newFixture(t, 1)
 	f.check(os.Symlink(filepath.Dir(f.from), f.to))
 	f.to = filepath.Join(f.to, filepath.Base(f.from))
-	f.copy(clierr.ExitUsage, "the same store", "--yes")
+	f.copy(clierr.ExitUsage, "the same store", "--all-stopped")
 }
 
 func TestRemedies(t *testing.T) {
@@ -87,11 +87,11 @@ func TestRemedies(t *testing.T) {
 		f := newFixture(t, 1)
 		id := f.Entry("mail").ID
 		f.overwrite(f.from, "objects/*/payload.json")
-		f.copy(clierr.ExitRefused, f.from+": message mail/"+id, "--yes")
+		f.copy(clierr.ExitRefused, f.from+": message mail/"+id, "--all-stopped")
 		f.Must("status", "--store", f.to) // not left closed
 		f.Run("load", "mail", id)
 		f.Must("failed", "purge", id)
-		f.copy(0, "0 pending", "--yes")
+		f.copy(0, "0 pending", "--all-stopped")
 	})
 	t.Run("open import", func(t *testing.T) {
 		f := newFixture(t, 1)
@@ -100,43 +100,43 @@ func TestRemedies(t *testing.T) {
 		defer s.Close()
 		_, err = filestore.Of(s).OpenImport(t.Context(), "old", filestore.NewImportToken())
 		f.check(err)
-		f.copy(clierr.ExitRefused, "import-v1", "--yes")
+		f.copy(clierr.ExitRefused, "import-v1", "--all-stopped")
 		f.Run("import-v1", "--abandon", "--queue", "old")
-		f.copy(0, "1 pending", "--yes")
+		f.copy(0, "1 pending", "--all-stopped")
 	})
 	t.Run("stale locks", func(t *testing.T) {
 		f := newFixture(t, 1)
 		f.overwrite(f.from, "*lock")
-		f.copy(clierr.ExitOperator, "holdfast recover --store "+f.from, "--yes")
+		f.copy(clierr.ExitOperator, "holdfast recover --store "+f.from, "--all-stopped")
 		f.Must("recover")
 		for _, want := range []string{"1 pending", "already copied"} {
 			f.overwrite(f.to, "*lock")
-			f.copy(0, want, "--yes")
+			f.copy(0, want, "--all-stopped")
 		}
 		f.Must("claim", "mail", "--store", f.to)
 
 		// A store in use is not recovered without consent.
 		f.overwrite(f.to, "*lock")
-		f.copy(clierr.ExitRefused, "new location", "--yes", "--restart")
+		f.copy(clierr.ExitRefused, "new location", "--all-stopped", "--restart")
 		f.Refused(clierr.ExitOperator, "stale_lock", "claim", "mail", "--store", f.to)
 	})
 	t.Run("wrong paths", func(t *testing.T) {
 		f := newFixture(t, 1)
 		f.to += "/nested"
-		f.copy(clierr.ExitIO, "parent directory", "--yes")
+		f.copy(clierr.ExitIO, "parent directory", "--all-stopped")
 		f.from += "-missing"
-		f.copy(clierr.ExitOperator, "check the URL", "--yes")
+		f.copy(clierr.ExitOperator, "check the URL", "--all-stopped")
 	})
 	t.Run("interrupted creation", func(t *testing.T) {
 		f := newFixture(t, 1)
 		f.check(os.MkdirAll(filepath.Join(f.to, ".fs-safe-queue-v2"), 0o700))
-		f.copy(0, "1 pending", "--yes")
+		f.copy(0, "1 pending", "--all-stopped")
 	})
 }
 
 // kill runs the command in a process, and kills that once it reports phase.
 func (f *fixture) kill(phase string) {
-	cmd := clitest.Command("", f.args("--yes")...)
+	cmd := clitest.Command("", f.args("--all-stopped")...)
 	stderr, err := cmd.StderrPipe()
 	f.check(err)
 	f.check(cmd.Start())
@@ -173,12 +173,12 @@ func TestKillAndResume(t *testing.T) {
 				f.Refused(clierr.ExitOperator, "copying", "status", "--store", f.to)
 				f.Refused(clierr.ExitOperator, "copying", "verify", "--store", f.to)
 			}
-			r := clitest.Decode[transfer.Report](t, f.copy(0, "", "--yes", "--json").Out)
+			r := clitest.Decode[transfer.Report](t, f.copy(0, "", "--all-stopped", "--json").Out)
 			if r.Pending != messages || r.AlreadyCopied != finished || r.Resumed == finished {
 				t.Errorf("got %+v", r)
 			}
 			f.Must("verify", "--store", f.to)
-			if r := f.copy(0, "already copied", "--yes"); strings.Contains(r.Out+r.Err, password) {
+			if r := f.copy(0, "already copied", "--all-stopped"); strings.Contains(r.Out+r.Err, password) {
 				t.Errorf("the password is in %+v", r)
 			}
 			if !maps.Equal(before, clitest.TreeOf(t, f.from)) {

@@ -36,7 +36,7 @@ type options struct {
 func ImportV1Command(sess *session.Session) *cobra.Command {
 	var c options
 	cmd := &cobra.Command{
-		Use:   "import-v1 --from DIR --queue QUEUE --i-have-stopped-old-programs",
+		Use:   "import-v1 --from DIR --queue QUEUE --all-stopped",
 		Short: "Import a v1 queue directory into this store",
 		Long: `Import a queue directory written by Holdfast's v1 package or by the npm package
 @openclaw/fs-safe. Pending entries stay pending, claimed entries are delivered
@@ -45,15 +45,14 @@ files are kept until you run --remove-source.
 
 First stop every program that uses the directory, and disable any service or
 cron job that could restart one. Holdfast cannot check this, so you confirm it
-with --i-have-stopped-old-programs. Entries written later are never imported.
+with --all-stopped. Entries written later are never imported.
 
 If the import is interrupted, run the same command to resume it, or --abandon to
 undo it. The queue is read-only until then. See docs/guides/from-v1.md.`,
 		Example: `  # Check every entry without changing anything.
   holdfast import-v1 --from outbox --failed dead --queue mail --dry-run
   # Import.
-  holdfast import-v1 --from outbox --failed dead --queue mail \
-    --i-have-stopped-old-programs
+  holdfast import-v1 --from outbox --failed dead --queue mail --all-stopped
   # Later, delete the old files.
   holdfast import-v1 --from outbox --remove-source`,
 		Args: cobra.ArbitraryArgs,
@@ -71,7 +70,7 @@ undo it. The queue is read-only until then. See docs/guides/from-v1.md.`,
 	flags.StringVar(&c.from, "from", "", "the v1 queue `DIR`")
 	flags.StringVar(&c.failed, "failed", "", "also import the v1 failed `DIR`")
 	flags.StringVar(&c.queue, "queue", "", "the `QUEUE` to import into")
-	flags.BoolVar(&c.sourceStopped, "i-have-stopped-old-programs", false, "confirm that nothing uses the v1 directory")
+	flags.BoolVar(&c.sourceStopped, "all-stopped", false, "confirm that nothing uses the v1 directory")
 	flags.StringArrayVar(&c.locks, "remove-lock", nil, "remove the lock `FILE` of a dead process (repeatable)")
 	flags.BoolVar(&c.dryRun, "dry-run", false, "check the entries without changing anything")
 	flags.BoolVar(&c.skip, "skip-invalid", false, "skip entries that cannot be imported")
@@ -144,7 +143,7 @@ func checkImport(sess *session.Session, c *options, given func(string) bool) err
 	if !c.sourceStopped && modes == 0 {
 		preview := *c
 		preview.dryRun = true
-		return clierr.With(fmt.Errorf("%w with --i-have-stopped-old-programs, or start with a dry run", migrate.ErrSourceNotStopped),
+		return clierr.With(fmt.Errorf("%w with --all-stopped, or start with a dry run", migrate.ErrSourceNotStopped),
 			clierr.Details{Queue: c.queue, Run: repeatCommand(sess, &preview)})
 	}
 	return nil

@@ -25,7 +25,7 @@ func commandLine(sess *session.Session, c *options, mode string, locks ...string
 // repeatCommand returns the command that repeats this import and also removes
 // moreLocks.
 func repeatCommand(sess *session.Session, c *options, moreLocks ...string) string {
-	mode := "--i-have-stopped-old-programs"
+	mode := "--all-stopped"
 	if c.dryRun {
 		mode = "--dry-run"
 	}

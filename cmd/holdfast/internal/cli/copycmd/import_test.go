@@ -35,7 +35,7 @@ func importFiles(t *testing.T, dir string) string {
 	return strings.Join(names, " ")
 }
 
-const stopped = "--i-have-stopped-old-programs"
+const stopped = "--all-stopped"
 
 // Runs a complete import with text output.
 func TestImport(t *testing.T) {

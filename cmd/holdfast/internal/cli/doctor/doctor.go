@@ -92,7 +92,7 @@ was no reboot. See docs/guides/termux.md.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&f.verbose, "verbose", false, "describe every check in full")
+	flags.BoolVarP(&f.verbose, "verbose", "v", false, "describe every check in full")
 	flags.StringArrayVar(&f.skip, "skip", nil, "skip the check `NAME`, such as hard_link (repeatable)")
 	flags.StringArrayVar(&f.try, "try", nil, "run the check `NAME` even if Termux skips it by default")
 	flags.IntVar(&f.rounds, "kill-test", 0, "kill a test worker `N` times")

@@ -28,12 +28,12 @@ func PeriodicCommand(sess *session.Session) *cobra.Command {
 		Long: `Manage periodic messages. Their schedules are kept in the store, and any running
 worker enqueues them when they are due.`,
 		Example: `  holdfast periodic set feeds poll '{}' --every 5m
-  holdfast periodic list`,
+  holdfast periodic ls`,
 		RunE: func(*cobra.Command, []string) error {
-			return clierr.Usagef("choose a subcommand: set, list, run or delete")
+			return clierr.Usagef("choose a subcommand: set, ls, run or delete")
 		},
 	}
-	cmd.AddCommand(periodicSet(sess), periodicList(sess), periodicRun(sess), periodicDelete(sess))
+	cmd.AddCommand(periodicSet(sess), periodicLs(sess), periodicRun(sess), periodicDelete(sess))
 	return cmd
 }
 
@@ -67,6 +67,7 @@ In a cron expression, the day of month L is the last day: '0 18 L * *'.`,
 				return err
 			}
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
+				sess.WarnMisspelled(cmd.Context(), s, p.Queue)
 				p.Next, err = s.SetPeriodic(cmd.Context(), p) // zero if the commit was uncertain
 				if _, err := ops.Resolve(cmd.Context(), s, err); err != nil {
 					return clierr.With(suggestString(sess, err, args, 2), clierr.Details{Queue: p.Queue})
@@ -87,18 +88,18 @@ In a cron expression, the day of month L is the last day: '0 18 L * *'.`,
 	return cmd
 }
 
-func periodicList(sess *session.Session) *cobra.Command {
+func periodicLs(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:     "list [QUEUE...]",
-		Aliases: []string{"ls"},
-		Short:   "List periodic messages",
+		Use:   "ls [QUEUE...]",
+		Short: "List periodic messages",
 		Long: `List the periodic messages of the given queues, or of all queues, with the times
 of their next and last runs. LAST also shows the state of that run's message,
 unless it has ended and is not retained. SKIPPED counts the runs that were
 skipped because of the previous message.`,
-		Example: `  holdfast periodic list reports`,
+		Example: `  holdfast periodic ls reports`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {
+				sess.WarnMisspelled(cmd.Context(), s, args...)
 				st, err := s.Status(cmd.Context(), queue.StatusOptions{Queues: args})
 				if err != nil {
 					return err
@@ -166,6 +167,7 @@ and nothing is added.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q, name := args[0], args[1]
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
+				sess.WarnMisspelled(cmd.Context(), s, q)
 				e, err := s.RunPeriodic(cmd.Context(), q, name)
 				u, err := ops.Resolve(cmd.Context(), s, err)
 				if err != nil {
@@ -188,7 +190,7 @@ func explainNoPeriodic(sess *session.Session, err error, q, name string) error {
 		return err
 	}
 	return clierr.With(clierr.Wrapf(err, "%s has no periodic message named %s", q, name),
-		clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic list %s {store}", q)})
+		clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic ls %s {store}", q)})
 }
 
 func periodicDelete(sess *session.Session) *cobra.Command {
@@ -201,6 +203,7 @@ func periodicDelete(sess *session.Session) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := args[0]
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
+				sess.WarnMisspelled(cmd.Context(), s, q)
 				var operands []session.Operand
 				for _, name := range args[1:] {
 					operands = append(operands, session.Operand{Key: name, Do: func(ctx context.Context) (func(), error) {

@@ -22,7 +22,7 @@ func CancelCommand(sess *session.Session) *cobra.Command {
 		Short: "Cancel pending or processing messages",
 		Long: `Cancel messages. A pending message is cancelled at once. For a processing
 message, the worker is asked to stop; it may still complete the message first.
-Use "holdfast wait --message" to see which happened.
+Use "holdfast outcome --wait" to see which happened.
 
 Cancelling a parent cancels its descendants. This also works for a parent that
 has failed, and removes it from the failed messages. Cancelling a required child

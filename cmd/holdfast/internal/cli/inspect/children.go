@@ -30,7 +30,7 @@ Under "holdfast work", the default is the message being processed.
 
 The list is available until the parent is completed, cancelled or purged.`,
 		Example: `  holdfast children reports march
-  holdfast work totals --result json -- sh -c 'holdfast children --results | jq add'`,
+  holdfast work totals --save-result json -- sh -c 'holdfast children --result-only | jq add'`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
@@ -54,7 +54,7 @@ The list is available until the parent is completed, cancelled or purged.`,
 		},
 	}
 	generationFlag(cmd.Flags(), &ref.Generation)
-	cmd.Flags().BoolVar(&results, "results", false, "print only the results, as a JSON array with null for missing ones")
+	cmd.Flags().BoolVar(&results, "result-only", false, "print only the results, as a JSON array with null for missing ones")
 	return cmd
 }
 

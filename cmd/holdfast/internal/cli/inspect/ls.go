@@ -29,7 +29,7 @@ type PageFlags struct {
 }
 
 func (f *PageFlags) Add(cmd *cobra.Command) {
-	cmd.Flags().IntVar(&f.limit, "limit", 0, "list at most `N` messages (default: all)")
+	cmd.Flags().IntVarP(&f.limit, "limit", "n", 0, "list at most `N` messages (default: all)")
 	cmd.Flags().StringVar(&f.after, "after", "", "continue from the `CURSOR` that --limit printed")
 	cmd.Flags().StringVar(&f.key, "key", "", "only messages with this `KEY`")
 }

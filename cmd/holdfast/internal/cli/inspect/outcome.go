@@ -21,16 +21,10 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A OutcomeQuery asks for the outcome of one message.
+// An OutcomeQuery asks for the outcome of one message.
 type OutcomeQuery struct {
 	queue.Ref
 	ResultOnly bool // has no effect with --json
-}
-
-// AddFlags adds --generation and --result.
-func (q *OutcomeQuery) AddFlags(flags *pflag.FlagSet) {
-	generationFlag(flags, &q.Generation)
-	flags.BoolVar(&q.ResultOnly, "result", false, "print only the result, unless --json is given")
 }
 
 func generationFlag(flags *pflag.FlagSet, generation *string) {
@@ -40,18 +34,20 @@ func generationFlag(flags *pflag.FlagSet, generation *string) {
 // OutcomeCommand returns the outcome command.
 func OutcomeCommand(sess *session.Session) *cobra.Command {
 	var q OutcomeQuery
+	var wait bool
+	var timeout string
 	cmd := &cobra.Command{
 		Use:   "outcome QUEUE ID",
-		Short: "Show a message's state, result or error",
+		Short: "Get a message's result and exit code, or wait for them",
 		Long: `Show the state of a message with its progress, result or error. Give the full
 ID. Completed and cancelled messages are remembered only if the message or its
-queue has a retention.
+queue has a retention. With --wait, first wait for the message to finish.
 
 Exit codes: 0 completed, 1 not finished, 6 failed, 7 cancelled, 8 unknown,
 9 expired. The code is also 1 while a final state cannot be confirmed as durable,
 for example because a stalled writer holds a file store's lock.`,
 		Example: `  holdfast outcome reports march
-  holdfast outcome reports march --result`,
+  holdfast outcome reports march --wait --timeout 5m --result-only`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Queue = args[0]
@@ -59,10 +55,23 @@ for example because a stalled writer holds a file store's lock.`,
 			if err := cmp.Or(session.NotEmpty(cmd.Flags(), "generation"), validate.Ref(q.Ref)); err != nil {
 				return err
 			}
+			within, err := session.ParseTimeout(timeout)
+			switch {
+			case err != nil:
+				return err
+			case wait:
+				return q.Wait(cmd.Context(), sess, within)
+			case cmd.Flags().Changed("timeout"):
+				return clierr.Usagef("--timeout requires --wait")
+			}
 			return q.Report(cmd.Context(), sess)
 		},
 	}
-	q.AddFlags(cmd.Flags())
+	flags := cmd.Flags()
+	generationFlag(flags, &q.Generation)
+	flags.BoolVar(&q.ResultOnly, "result-only", false, "print only the result, unless --json is given")
+	flags.BoolVar(&wait, "wait", false, "wait for the message to finish")
+	flags.StringVar(&timeout, "timeout", "none", "with --wait, give up after this `DURATION`")
 	return cmd
 }
 
@@ -151,6 +160,9 @@ func (q *OutcomeQuery) await(ctx context.Context, sess *session.Session, s sessi
 	})
 	if err != nil {
 		return err
+	}
+	if out.State == queue.Unknown {
+		sess.WarnMisspelled(ctx, s, q.Queue)
 	}
 	return q.print(sess, out)
 }

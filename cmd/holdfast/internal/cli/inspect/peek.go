@@ -22,7 +22,7 @@ rate and concurrency limits are ignored. Exits with 1 if none is ready.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if n < 1 {
-				return clierr.Usagef("-n %d: must be at least 1", n)
+				return clierr.Usagef("--limit %d: must be at least 1", n)
 			}
 			if err := rules.CheckQueue(args[0]); err != nil {
 				return err
@@ -43,7 +43,7 @@ rate and concurrency limits are ignored. Exits with 1 if none is ready.`,
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
-	cmd.Flags().IntVarP(&n, "number", "n", 1, "show up to `N` messages")
+	cmd.Flags().IntVarP(&n, "limit", "n", 1, "show up to `N` messages")
 	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "also show the generation, storage location and fence")
 	return cmd
 }

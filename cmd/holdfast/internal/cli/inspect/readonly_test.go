@@ -28,8 +28,8 @@ var readCommands = [][]string{
 	{"show", "chat", "m"}, {"show", "chat", "m", "--payload"}, {"peek", "chat", "-n", "5"},
 	{"failed", "ls"}, {"failed", "show", "bad"}, {"failed", "show", "bad", "--payload"},
 	{"verify"}, {"verify", "--json"}, {"collect", "--dry-run"}, {"status", "--orphans"}, {"set"}, {"set", "--queue", "chat"}, {"cursor", "chat"},
-	{"ls", "--overdue"}, {"failed", "ls", "chat"}, {"wait", "done"}, {"wait", "done", "--message", "m"},
-	{"outcome", "done", "m"}, {"children", "chat", "m"}, {"periodic", "list"}, {"health"},
+	{"ls", "--overdue"}, {"failed", "ls", "chat"}, {"wait", "done"}, {"outcome", "done", "m", "--wait"},
+	{"outcome", "done", "m"}, {"children", "chat", "m"}, {"periodic", "ls"}, {"health"},
 }
 
 func fill(s *clitest.Runner) {

@@ -17,27 +17,27 @@ import (
 
 // ErrorLine is the JSON form of an error. Code is stable; Error may change.
 type ErrorLine struct {
-	Error     string `json:"error"`
-	Code      string `json:"code"`
-	Exit      int    `json:"exit"`
-	Queue     string `json:"queue,omitempty"`
-	ID        string `json:"id,omitempty"`
-	Receipt   string `json:"receipt,omitempty"`
-	Name      string `json:"failed_name,omitempty"`
-	Namespace string `json:"namespace,omitempty"`
-	Line      int    `json:"line,omitempty"`
-	Field     string `json:"field,omitempty"` // the invalid flag, setting or JSON field
-	Accepted  *int64 `json:"accepted,omitempty"`
+	Error     string `json:"error" doc:"what went wrong, in words"`
+	Code      string `json:"code" doc:"a stable name for the error"`
+	Exit      int    `json:"exit" doc:"the exit code for this error"`
+	Queue     string `json:"queue,omitempty" doc:"the queue that the error is about"`
+	ID        string `json:"id,omitempty" doc:"the message's ID"`
+	Receipt   string `json:"receipt,omitempty" doc:"the receipt that was refused"`
+	Name      string `json:"failed_name,omitempty" doc:"the name of the failed message"`
+	Namespace string `json:"namespace,omitempty" doc:"its failed namespace"`
+	Line      int    `json:"line,omitempty" doc:"the number of the input line"`
+	Field     string `json:"field,omitempty" doc:"the invalid flag, setting or JSON field"`
+	Accepted  *int64 `json:"accepted,omitempty" doc:"the number of messages enqueued before the error"`
 
 	// Message counts, set when nothing is due.
-	Ready      uint64 `json:"ready,omitempty"`
-	Processing uint64 `json:"processing,omitempty"`
-	Blocked    uint64 `json:"blocked,omitempty"`
-	Scheduled  uint64 `json:"scheduled,omitempty"`
-	Overdue    uint64 `json:"overdue,omitempty"`
+	Ready      uint64 `json:"ready,omitempty" doc:"when nothing is due: the number of ready messages"`
+	Processing uint64 `json:"processing,omitempty" doc:"likewise, of processing messages"`
+	Blocked    uint64 `json:"blocked,omitempty" doc:"likewise, of blocked messages"`
+	Scheduled  uint64 `json:"scheduled,omitempty" doc:"likewise, of scheduled messages"`
+	Overdue    uint64 `json:"overdue,omitempty" doc:"likewise, of expired leases"`
 
-	Receipts []string `json:"receipts,omitempty"`
-	Run      string   `json:"run"` // suggested command, if any
+	Receipts []string `json:"receipts,omitempty" doc:"the receipts of claims that could not be printed"`
+	Run      string   `json:"run" doc:"a suggested command, if any"`
 }
 
 // A stoppedLine is the ErrorLine of an interrupt. It omits an empty Run.
@@ -96,15 +96,18 @@ func (sess *Session) Report(err error) {
 	io.WriteString(sess.Stderr, output)
 }
 
+// NoteLine is the JSON form of a note.
+type NoteLine struct {
+	Note string `json:"note" doc:"the note, in words"`
+	Code string `json:"code" doc:"a stable name for the note"`
+}
+
 // Note prints an informational message to stderr.
 func (sess *Session) Note(code, format string, args ...any) {
 	sess.Flush()
 	text := fmt.Sprintf(format, args...)
 	if sess.JSON {
-		sess.ErrJSON(struct {
-			Note string `json:"note"`
-			Code string `json:"code"`
-		}{text, code})
+		sess.ErrJSON(NoteLine{text, code})
 		return
 	}
 	fmt.Fprintf(sess.Stderr, "holdfast: %s\n", display.Printable(text))

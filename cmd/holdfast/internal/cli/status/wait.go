@@ -23,39 +23,21 @@ import (
 func WaitCommand(sess *session.Session) *cobra.Command {
 	var o queue.WaitOptions
 	var timeout string
-	var one inspect.OutcomeQuery
 	cmd := &cobra.Command{
 		Use:   "wait [QUEUE...]",
-		Short: "Wait for queues to empty or a message to finish",
+		Short: "Wait for queues to empty",
 		Long: `Wait until nothing is pending or processing in the given queues, or in all
 queues, and print their status. Failed messages do not affect the exit code.
 
-With --message, wait for one message and print its outcome. The exit code is
-then 0 if it completed, 6 if it failed, 7 if it was cancelled, 8 if it is
-unknown and 9 if it expired. A --timeout always exits with 1.`,
-		Example: `  holdfast wait mail --timeout 10m
-  holdfast wait reports --message march --result`,
+Exits with 1 on --timeout. To wait for one message, use "holdfast outcome" with
+--wait.`,
+		Example: `  holdfast wait mail --timeout 10m`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			within, err := session.ParseTimeout(timeout)
 			if err != nil {
 				return err
 			}
 			o.Queues = args
-			if err := session.NotEmpty(cmd.Flags(), "message", "generation"); err != nil {
-				return err
-			}
-			switch {
-			case one == inspect.OutcomeQuery{}:
-			case one.ID == "":
-				return clierr.Usagef("--generation and --result require --message")
-			case o.IgnoreScheduled:
-				return clierr.Usagef("use --ignore-scheduled or --message, not both")
-			case len(args) != 1:
-				return clierr.Usagef("--message requires exactly one queue")
-			default:
-				one.Queue = args[0]
-				return one.Wait(cmd.Context(), sess, within)
-			}
 			if err := validate.WaitOptions(o); err != nil {
 				return err
 			}
@@ -64,8 +46,6 @@ unknown and 9 if it expired. A --timeout always exits with 1.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&timeout, "timeout", "none", "give up after this `DURATION`; 0s checks once")
-	one.AddFlags(flags)
-	flags.StringVar(&one.ID, "message", "", "wait only for the message with this `ID`")
 	flags.BoolVar(&o.IgnoreScheduled, "ignore-scheduled", false, "do not wait for scheduled messages")
 	return cmd
 }
@@ -81,6 +61,9 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 	defer cancel()
 	err := sess.WithWait(waiting, func(s session.Store) (err error) {
 		st.Status, err = session.Wait(waiting, s, o, sess.NoteUnavailable)
+		if err == nil {
+			sess.WarnMisspelled(ctx, s, o.Queues...)
+		}
 		return err
 	})
 	switch {
@@ -100,7 +83,7 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 func warnUnknown(sess *session.Session, names []string, st queue.Status) {
 	for _, name := range names {
 		if st.Queues[name] == (queue.QueueStatus{}) {
-			sess.Note("unknown_queue", "queue %s does not exist and counts as empty; to wait for one message, use --message ID", name)
+			sess.Note("unknown_queue", "queue %s does not exist and counts as empty; to wait for one message, use holdfast outcome --wait", name)
 		}
 	}
 }

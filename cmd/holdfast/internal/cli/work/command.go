@@ -114,7 +114,7 @@ func (c *command) handle(ctx context.Context, m *worker.Job[json.RawMessage]) er
 	case c.result != "":
 		result, err := stdout.value(c.result)
 		if err != nil {
-			return worker.Fail(fmt.Errorf("the command succeeded, but its output is not a valid --result: %w", err))
+			return worker.Fail(fmt.Errorf("the command succeeded, but its output is not a valid --save-result: %w", err))
 		}
 		return m.SetResult(result)
 	}

@@ -37,7 +37,7 @@ type config struct {
 	options       worker.Options
 	drain         time.Duration
 	limits        supervise.Limits
-	result        string // format of --result
+	result        string // format of --save-result
 	recover       bool
 	untilComplete bool
 	untilIdle     bool
@@ -71,9 +71,9 @@ The worker renews leases and logs to stderr. Press Ctrl-C once to let running
 commands finish, or twice to kill them. See "holdfast help workers" for the
 environment, results and signals.`,
 		Example: `  holdfast work mail -- ./send-mail.sh
-  holdfast work mail -c 4 --timeout 1m --collect-every 1h -- ./send-mail.sh
+  holdfast work mail -c 4 --attempt-timeout 1m --collect-every 1h -- ./send-mail.sh
   holdfast work mail --until-idle --budget 5m -- ./send-mail.sh
-  holdfast work sizes --until-complete --result json -- wc -c`,
+  holdfast work sizes --until-complete --save-result json -- wc -c`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dash := cmd.ArgsLenAtDash()
@@ -93,8 +93,8 @@ environment, results and signals.`,
 				return err
 			case d == queue.NoDeadline:
 				return clierr.Usagef("--lease none: a worker needs a duration, such as 1m")
-			case cmd.Flags().Changed("result") && w.result != "json" && w.result != "text":
-				return clierr.Usagef("--result %q: must be json or text", w.result)
+			case cmd.Flags().Changed("save-result") && w.result != "json" && w.result != "text":
+				return clierr.Usagef("--save-result %q: must be json or text", w.result)
 			case o.Concurrency < 1:
 				return clierr.Usagef("-c %d: must be at least 1", o.Concurrency)
 			case o.Retry.MaxFailures == 0:
@@ -106,7 +106,7 @@ environment, results and signals.`,
 			case o.CollectEvery < 0:
 				return clierr.Usagef("--collect-every %s: must not be negative", o.CollectEvery)
 			case w.limits.Timeout < 0:
-				return clierr.Usagef("--timeout %s: must not be negative", w.limits.Timeout)
+				return clierr.Usagef("--attempt-timeout %s: must not be negative", w.limits.Timeout)
 			case w.limits.Grace < 0:
 				return clierr.Usagef("--grace %s: must not be negative", w.limits.Grace)
 			case w.drain < 0:
@@ -138,7 +138,7 @@ environment, results and signals.`,
 	flags := cmd.Flags()
 	flags.IntVarP(&o.Concurrency, "concurrency", "c", 1, "run up to `N` commands at once")
 	flags.StringVar(&lease, "lease", queue.DefaultLease.String(), "lease `DURATION`, renewed while the command runs")
-	flags.DurationVar(&w.limits.Timeout, "timeout", 0, "stop a command after this long and count a failure")
+	flags.DurationVar(&w.limits.Timeout, "attempt-timeout", 0, "stop a command after this long and count a failure")
 	flags.DurationVar(&w.limits.Grace, "grace", rules.DefaultGrace, "time between SIGTERM and SIGKILL")
 	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", rules.DefaultMaxFailures, "fail a message after `N` failed attempts")
 	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times without a new checkpoint")
@@ -146,7 +146,7 @@ environment, results and signals.`,
 	flags.DurationVar(&o.Retry.Max, "max-delay", rules.DefaultMaxDelay, "longest delay before any retry")
 	flags.DurationVar(&w.drain, "drain", rules.DefaultDrain, "time for running commands to finish at shutdown")
 	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
-	flags.StringVar(&w.result, "result", "", "save the command's stdout as the result, in `FORMAT` json or text")
+	flags.StringVar(&w.result, "save-result", "", "save the command's stdout as the result, in `FORMAT` json or text")
 	flags.StringArrayVar(&w.kinds, "kind", nil, "handle only this `KIND` and leave others to other workers; repeatable")
 	flags.StringVar(&o.Label, "label", "", "a `NAME` for this worker, shown by ls and show (default: HOST:PID)")
 	flags.BoolVar(&w.recover, "recover", false, "recover the store automatically after a crash")

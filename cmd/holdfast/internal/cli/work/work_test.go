@@ -118,7 +118,7 @@ func TestWorkRefusesInvalidCommands(t *testing.T) {
 		{"work"}, {"work", "chat"}, {"work", "chat", "--"}, {"work", "--", "/bin/sh"}, {"work", "a", "b", "--", "/bin/sh"}, {"work", "chat", "/bin/sh"},
 		{"work", "chat", "--", "sh"}, {"work", "chat", "--", "plain"}, {"work", "chat", "--", plain}, {"work", "chat", "--", dir},
 		{"work", "chat", "--lease", "none", "--", "/bin/sh"}, {"work", "chat", "-c", "0", "--", "/bin/sh"},
-		{"work", "chat", "--max-failures", "0", "--", "/bin/sh"}, {"work", "chat", "--max-expiries", "0", "--", "/bin/sh"}, {"work", "chat", "--timeout", "-1s", "--", "/bin/sh"},
+		{"work", "chat", "--max-failures", "0", "--", "/bin/sh"}, {"work", "chat", "--max-expiries", "0", "--", "/bin/sh"}, {"work", "chat", "--attempt-timeout", "-1s", "--", "/bin/sh"},
 		{"work", "chat", "--until-idle", "--until-complete", "--", "/bin/sh"}, {"work", "chat", "--budget", "1s", "--", "/bin/sh"},
 		{"work", "chat", "--until-idle", "--budget", "0s", "--", "/bin/sh"},
 	} {
@@ -297,7 +297,7 @@ func TestWorkCommandSurvivesTheWorker(t *testing.T) {
 func TestWorkTimeoutIsAFailure(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
-	s.RunWork("chat", "--timeout=200ms", "--max-failures=1", "--", "/bin/sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`)
+	s.RunWork("chat", "--attempt-timeout=200ms", "--max-failures=1", "--", "/bin/sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`)
 	if e := clitest.Decode[display.EntryLine](t, s.Must("failed", "ls", "--json")); !strings.HasPrefix(e.LastError, "timed out: ") {
 		t.Errorf("%+v", e)
 	}
