@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"example.com/holdfast/internal/filestore"
-	v2 "example.com/holdfast/v2"
+	"example.com/holdfast/queue"
 )
 
 // Abandon rolls back the open import of Options.From into Options.Queue. It
@@ -20,7 +20,11 @@ import (
 //
 // It returns ErrNoImport, ErrOtherImport, ErrClosedSource if the import is
 // closed, or ErrNotClosed if only the marker says that it is.
-func Abandon(ctx context.Context, store *v2.Store, o Options) (Report, error) {
+func Abandon(ctx context.Context, s queue.Store, o Options) (Report, error) {
+	store, err := fileStoreOf(s)
+	if err != nil {
+		return Report{}, err
+	}
 	rep := Report{Store: store.ID(), Queue: o.Queue}
 	if o.DryRun {
 		return rep, errDryRun
@@ -84,12 +88,12 @@ func (r *migration) abandon(ctx context.Context) error {
 
 const stays = "its messages stay in the store"
 
-func abandonMarked(ctx context.Context, store *v2.Store, queue string, m *marker) error {
+func abandonMarked(ctx context.Context, store filestore.Store, queue string, m *marker) error {
 	token, err := m.token()
 	if err != nil {
 		return err
 	}
-	imp, err := filestore.Of(store).OpenImport(ctx, queue, token)
+	imp, err := store.OpenImport(ctx, queue, token)
 	if err != nil {
 		return err
 	}
@@ -97,8 +101,8 @@ func abandonMarked(ctx context.Context, store *v2.Store, queue string, m *marker
 }
 
 // abandonOpen abandons a queue's open import without using a marker.
-func abandonOpen(ctx context.Context, store *v2.Store, rep Report) (Report, error) {
-	all, err := filestore.Of(store).Imports(ctx)
+func abandonOpen(ctx context.Context, store filestore.Store, rep Report) (Report, error) {
+	all, err := store.Imports(ctx)
 	if err != nil {
 		return rep, err
 	}
@@ -107,7 +111,7 @@ func abandonOpen(ctx context.Context, store *v2.Store, rep Report) (Report, erro
 			continue
 		}
 		rep.Token = i.Token.String()
-		imp, err := filestore.Of(store).OpenImport(ctx, i.Queue, i.Token)
+		imp, err := store.OpenImport(ctx, i.Queue, i.Token)
 		if err != nil {
 			return rep, err
 		}

@@ -18,7 +18,7 @@ const pageSize = 1000
 // with the same IDs. The store would refuse these too, but only batch by batch,
 // after the import has started.
 func (r *migration) checkConflicts(ctx context.Context, m *marker) error {
-	all, err := filestore.Of(r.store).Imports(ctx)
+	all, err := r.store.Imports(ctx)
 	if err != nil {
 		return err
 	}

@@ -5,10 +5,11 @@ package migrate
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
-	v2 "example.com/holdfast/v2"
 
 	"example.com/holdfast/internal/rules"
 )
@@ -20,7 +21,14 @@ import (
 // After an error, an empty Report.Token means that no import was started.
 // Otherwise call Import again, or Abandon. Errors come from this package, from
 // v1 and from the store, for example queue.ErrFull and queue.ErrImporting.
-func Import(ctx context.Context, store *v2.Store, o Options) (Report, error) {
+//
+// s is a store of the file engine, which may be wrapped. For any other, the
+// functions of this package return queue.ErrInvalid.
+func Import(ctx context.Context, s queue.Store, o Options) (Report, error) {
+	store, err := fileStoreOf(s)
+	if err != nil {
+		return Report{}, err
+	}
 	rep := Report{Store: store.ID(), Queue: o.Queue, DryRun: o.DryRun}
 	if !o.SourceStopped && !o.DryRun {
 		return rep, ErrSourceNotStopped
@@ -128,7 +136,7 @@ func (r *migration) transfer(ctx context.Context, m *marker) error {
 	if err != nil {
 		return err
 	}
-	imp, err := filestore.Of(r.store).OpenImport(ctx, r.o.Queue, token)
+	imp, err := r.store.OpenImport(ctx, r.o.Queue, token)
 	if err != nil {
 		return err
 	}
@@ -182,8 +190,8 @@ func (r *migration) compare(m *marker) error {
 }
 
 // findImport looks a token up in the store.
-func findImport(ctx context.Context, store *v2.Store, token string) (closed, known bool, err error) {
-	all, err := filestore.Of(store).Imports(ctx)
+func findImport(ctx context.Context, store filestore.Store, token string) (closed, known bool, err error) {
+	all, err := store.Imports(ctx)
 	if err != nil {
 		return false, false, err
 	}
@@ -193,4 +201,13 @@ func findImport(ctx context.Context, store *v2.Store, token string) (closed, kno
 		}
 	}
 	return false, false, nil
+}
+
+// fileStoreOf returns the file store below s.
+func fileStoreOf(s queue.Store) (filestore.Store, error) {
+	store, ok := filestore.As(s)
+	if !ok {
+		return nil, fmt.Errorf("%T is not a store of the file engine; import into one, then use transfer.Copy: %w", s, queue.ErrInvalid)
+	}
+	return store, nil
 }

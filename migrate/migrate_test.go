@@ -178,7 +178,7 @@ func diffMessages(got, want map[string]string) string {
 // verify fails the test if the store has a fault.
 func (s *fixture) verify() {
 	s.t.Helper()
-	r, err := filestore.VerifyDir(context.Background(), s.store, nil, filestore.VerifyOptions{})
+	r, err := v2.VerifyDir(context.Background(), s.store, nil, filestore.VerifyOptions{})
 	if err != nil || !r.OK {
 		s.t.Errorf("verify: %+v, %v", r, err)
 	}

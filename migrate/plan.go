@@ -8,14 +8,14 @@ import (
 	"fmt"
 	"slices"
 
+	"example.com/holdfast/internal/filestore"
 	v1 "example.com/holdfast/v1"
-	v2 "example.com/holdfast/v2"
 )
 
 // migration holds the state of one call of Import, Abandon or RemoveSource.
 type migration struct {
 	o     *Options
-	store *v2.Store
+	store filestore.Store
 	src   *v1.Source
 	rep   *Report
 

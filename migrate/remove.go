@@ -7,8 +7,9 @@ import (
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/internal/filestore"
+	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
-	v2 "example.com/holdfast/v2"
 )
 
 // Removal describes the result of RemoveSource.
@@ -32,7 +33,11 @@ type Removal struct {
 //
 // It returns ErrNoImport, ErrNotClosed, or ErrOtherImport if the directory was
 // imported into another store or queue.
-func RemoveSource(ctx context.Context, store *v2.Store, o Options) (Removal, error) {
+func RemoveSource(ctx context.Context, s queue.Store, o Options) (Removal, error) {
+	store, err := fileStoreOf(s)
+	if err != nil {
+		return Removal{}, err
+	}
 	var out Removal
 	if o.DryRun {
 		return out, errDryRun
@@ -84,7 +89,7 @@ func openMarked(o *Options, m *marker) (src *v1.Source, gone string, err error) 
 	return src, gone, err
 }
 
-func removeFrom(ctx context.Context, store *v2.Store, o *Options, src *v1.Source, out *Removal) error {
+func removeFrom(ctx context.Context, store filestore.Store, o *Options, src *v1.Source, out *Removal) error {
 	if err := src.Hold(); err != nil {
 		return err
 	}

@@ -9,9 +9,10 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Wrap returns a store whose Enqueue, EnqueueBatch, EnqueueFlow and Update add
-// the context of a "send" span to their messages. It does not modify their
-// arguments. A call has no span unless some message lacks a trace context.
+// Wrap returns a store whose Enqueue, EnqueueBatch and Update add the context of
+// a "send" span to their messages. It does not modify their arguments. A call
+// has no span unless some message lacks a trace context. The result works
+// wherever s does; see "Wrappers" in [queue.Store].
 func Wrap(s queue.Store, o Options) queue.Store { return &store{s, newTracer(o)} }
 
 type store struct {
@@ -37,13 +38,6 @@ func (s *store) EnqueueBatch(ctx context.Context, name string, ms []queue.Messag
 			traced[i] = c.(queue.EnqueueChange).Message
 		}
 		return s.Store.EnqueueBatch(ctx, name, traced)
-	})
-}
-
-func (s *store) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
-	changes := []queue.Change{f}
-	return send(ctx, s.tracer, changes, func(ctx context.Context, changes ...queue.Change) ([]queue.Enqueued, error) {
-		return s.Store.EnqueueFlow(ctx, changes[0].(queue.Flow))
 	})
 }
 

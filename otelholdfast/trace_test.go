@@ -83,7 +83,7 @@ func TestEveryEnqueueCarriesTheContext(t *testing.T) {
 		call  func(queue.Store)
 	}{
 		"batch": {"send q", 2, func(s queue.Store) { must(s.EnqueueBatch(ctx, "q", batch)) }},
-		"flow":  {"send", 2, func(s queue.Store) { must(s.EnqueueFlow(ctx, flow)) }},
+		"flow":  {"send", 2, func(s queue.Store) { must(s.Update(ctx, flow)) }},
 		"update": {"send", 3, func(s queue.Store) {
 			must(s.Update(ctx, queue.EnqueueChange{Queue: "q", Message: m}, flow))
 		}},

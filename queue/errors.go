@@ -3,7 +3,6 @@ package queue
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"example.com/holdfast/internal/rules"
 )
@@ -294,15 +293,14 @@ type UncertainError struct {
 	Revision uint64 // the revision that the commit would have
 	Commit   string // opaque token that identifies the commit to its store
 
-	Enqueued   []Enqueued      // from Enqueue, EnqueueBatch or EnqueueFlow
-	Deliveries []Delivery      // from Claim or Load
-	Damaged    []*DamagedError // from Claim or Load
-	Returned   []Returned      // from Retry or Reap
-	Deadline   time.Time       // from Extend
-	Failed     string          // from Fail
-	Cleared    uint64          // from Clear or DeleteQueue
-	Applied    []Applied       // from Update, or from Cancel if the message is running
-	Refused    error           // the error that the call would have returned
+	// Result is the value that the call would have returned, with the same type:
+	// an Enqueued for Enqueue, a []Applied for Update, and so on. It is nil if
+	// Refused is set, if the method returns only an error, and for WaitOutcome
+	// and FirePeriodic, which you call again.
+	Result any
+
+	// Refused is the error that the call would have returned.
+	Refused error
 
 	Err error // the cause
 }

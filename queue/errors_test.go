@@ -116,8 +116,8 @@ func TestBatchError(t *testing.T) {
 func TestUncertainError(t *testing.T) {
 	err := &UncertainError{
 		Revision: 7, Commit: "c",
-		Enqueued: []Enqueued{{Queue: "inbox", ID: "a"}},
-		Err:      fmt.Errorf("sync: %w", io.ErrShortWrite),
+		Result: Enqueued{Queue: "inbox", ID: "a"},
+		Err:    fmt.Errorf("sync: %w", io.ErrShortWrite),
 	}
 	is(t, err, "ErrUncertain")
 	if !errors.Is(err, io.ErrShortWrite) {

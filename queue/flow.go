@@ -25,7 +25,11 @@ package queue
 // continue.
 //
 // A flow has at most 5,000 messages and 16 levels; a larger one returns
-// ErrTooLarge. As a [Change], it behaves like Store.EnqueueFlow.
+// ErrTooLarge.
+//
+// A Flow is a [Change]: pass the root to [Store.Update], which adds the whole
+// tree in one commit, or nothing. Applied.Flow lists each parent before its
+// children, depth first. The errors are those of Store.Enqueue.
 type Flow struct {
 	// Queue is required for the root. Empty in a child: the queue of its parent.
 	Queue string

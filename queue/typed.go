@@ -86,7 +86,7 @@ func (q Queue[T]) Change(value T, o EnqueueOptions) EnqueueChange {
 
 // Flow returns a flow in which value runs after the children, which may belong
 // to queues of other types. It writes nothing itself: pass the root to
-// [Store.EnqueueFlow], [Store.Update] or worker.Job.OnAck.
+// [Store.Update] or worker.Job.OnAck.
 func (q Queue[T]) Flow(value T, o EnqueueOptions, children ...Flow) Flow {
 	return Flow{Queue: q.name, Message: q.Message(value, o), Children: children}
 }
@@ -105,7 +105,7 @@ func (q Queue[T]) Message(value T, o EnqueueOptions) Message {
 	}
 }
 
-// Decode decodes the payload of a delivery from [Store.Claim]. If that is not a
+// Decode decodes the payload of a delivery from [Consumer.Claim]. If that is not a
 // valid T, the error wraps ErrInvalidPayload and the error of encoding/json.
 func (q Queue[T]) Decode(d Delivery) (T, error) {
 	var value T

@@ -109,7 +109,7 @@ func TestValueThatCannotBeEncodedIsRefusedByEveryCall(t *testing.T) {
 	for call, err := range map[string]error{
 		"Enqueue":     errOf(q.Enqueue(ctx, bad, o)),
 		"Update":      errOf(s.Update(ctx, q.Change(1, o), q.Change(bad, o))),
-		"EnqueueFlow": errOf(s.EnqueueFlow(ctx, q.Flow(1, o, q.Flow(bad, o)))),
+		"Flow":        errOf(s.Update(ctx, q.Flow(1, o, q.Flow(bad, o)))),
 		"SetPeriodic": errOf(q.SetPeriodic(ctx, bad, queue.Periodic{Name: "tick", Every: time.Hour})),
 	} {
 		if _, ok := errors.AsType[*json.UnsupportedTypeError](err); !ok || !errors.Is(err, queue.ErrInvalidPayload) {
@@ -157,7 +157,7 @@ func TestTypedFlowAndSchedule(t *testing.T) {
 	ctx, s := t.Context(), typedStore(t)
 	mail, sizes := queue.New[typedMail](s, "mail"), queue.New[int](s, "sizes")
 	var o queue.EnqueueOptions
-	if _, err := s.EnqueueFlow(ctx, mail.Flow(typedMail{To: "x"}, o, sizes.Flow(1, o), sizes.Flow(2, o))); err != nil {
+	if _, err := s.Update(ctx, mail.Flow(typedMail{To: "x"}, o, sizes.Flow(1, o), sizes.Flow(2, o))); err != nil {
 		t.Fatal(err)
 	}
 	got := fmt.Sprint(claimValues(t, mail), claimValues(t, sizes), claimValues(t, mail))

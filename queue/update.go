@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A Change is one step of an Update. Each type of change behaves like the
-// method of the same name and returns the same errors. A [Flow] is a change too.
+// A Change is one step of an Update. A change that names a method behaves like
+// it and returns the same errors, in an *UpdateError. A [Flow] is a change too.
 // A pointer to a change means the same as the change. [Queue.Change] and
 // [Queue.Flow] build changes from typed values.
 //
@@ -38,16 +38,21 @@ type (
 	// CancelChange is Store.Cancel, except that a parent's descendants are
 	// cancelled by the next Reap.
 	CancelChange struct{ Ref Ref }
-	// RunNowChange is Store.RunNow.
+	// RunNowChange makes a live generation due now, or all of an ID if Ref names
+	// none. It still waits for earlier messages of its key, its children and the
+	// queue's limits. One that is already due is unchanged. Errors: ErrNotFound.
 	RunNowChange struct{ Ref Ref }
 	// ForgetChange ends the retention of a message now, and deletes it with its
 	// outcome. Ref selects it as in Store.ShowFinished. It returns ErrNotFound
 	// for a message that is live, failed or not retained.
 	ForgetChange struct{ Ref Ref }
-	// AckChange is Store.AckWithResult.
+	// AckChange is Store.Ack, with an optional result.
 	AckChange struct {
 		Receipt Receipt
-		Result  []byte
+
+		// Result is a JSON value of at most 16 KiB, stored in the same commit for
+		// the message's [Outcome] and its parent. Empty: no result.
+		Result []byte
 	}
 	// ReleaseChange is Store.Release.
 	ReleaseChange struct {
@@ -133,7 +138,7 @@ type Applied struct {
 	Returned Returned   // RetryChange and ReapChange; for a ReleaseChange, only Cancelled, Expired and FailedName
 	Deadline time.Time  // ExtendChange; zero: no deadline
 	Failed   string     // FailChange: the failed name
-	Flow     []Enqueued // Flow
+	Flow     []Enqueued // Flow: each parent before its children, depth first
 
 	// Cancelling reports, for a CancelChange or ExtendChange, that the message is
 	// cancelled but still processing.

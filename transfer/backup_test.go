@@ -131,7 +131,7 @@ func TestBackupDuringRemoval(t *testing.T) {
 		t.Run(engine, func(t *testing.T) {
 			flow, from := memory.New(nil), creator(t, engine)()
 			child := queue.Flow{Queue: "jobs", Message: queue.Message{ID: "child", Payload: one}}
-			must(flow.EnqueueFlow(ctx, queue.Flow{Queue: "parents", Message: queue.Message{ID: "parent", Payload: one}, Children: []queue.Flow{child}}))
+			must(flow.Update(ctx, queue.Flow{Queue: "parents", Message: queue.Message{ID: "parent", Payload: one}, Children: []queue.Flow{child}}))
 			records := must(side(flow).Export(ctx, "", 100)).Records
 			for i, r := range records {
 				if q, ok := r.Value.(core.Queue); ok && r.Key == "queue jobs" {
@@ -211,8 +211,27 @@ func TestRestoreChecksRecordsAgainstEachOther(t *testing.T) {
 	wantClosed(t, to)
 }
 
-func TestWrappedStoreIsRefused(t *testing.T) {
-	wantError(t, errOf(Backup(ctx, struct{ queue.Store }{memory.New(nil)}, io.Discard, Options{})), queue.ErrInvalid)
+// The Unwrap of every engine leads to its own type, and so to its records.
+func TestWrappedStoreOfEveryEngine(t *testing.T) {
+	type wrapper struct{ queue.Store }
+	forEngines(t, func(t *testing.T, create func() store) {
+		from, to := create(), create()
+		if got := (wrapper{from}).Unwrap(); got != from {
+			t.Errorf("Unwrap returned a %T, want the %T", got, from)
+		}
+		enqueue(from, "mail", "a", "", 0)
+		must(Copy(ctx, wrapper{from}, wrapper{to}, Options{}))
+		wantCopy(t, from, to)
+	})
+}
+
+// An opaqueStore hides its engine.
+type opaqueStore struct{ queue.Store }
+
+func (s opaqueStore) Unwrap() queue.Store { return s }
+
+func TestStoreWithoutAnEngineIsRefused(t *testing.T) {
+	wantError(t, errOf(Backup(ctx, opaqueStore{memory.New(nil)}, io.Discard, Options{})), queue.ErrInvalid)
 }
 
 func TestBackupFileOverwritesNothing(t *testing.T) {

@@ -37,16 +37,16 @@ func fillFeatures(s store) (past queue.Ref) {
 		for _, id := range children {
 			f.Children = append(f.Children, queue.Flow{Queue: "jobs", Message: queue.Message{ID: id, Payload: one}})
 		}
-		must(s.EnqueueFlow(ctx, f))
+		must(s.Update(ctx, f))
 	}
 	check(s.Configure(ctx, "jobs", queue.ConfigureOptions{Retention: new(time.Hour)}))
 	past = add("jobs", queue.Message{ID: "twice", Unique: "https://done"})
-	check(s.AckWithResult(ctx, claimID(s, "jobs", "twice"), []byte(`[ 9007199254740993,"<é>" ]`)))
+	must(s.Update(ctx, queue.AckChange{Receipt: claimID(s, "jobs", "twice"), Result: []byte(`[ 9007199254740993,"<é>" ]`)}))
 	add("jobs", queue.Message{ID: "twice"})
-	check(s.AckWithResult(ctx, claimID(s, "jobs", "twice"), []byte("2")))
+	must(s.Update(ctx, queue.AckChange{Receipt: claimID(s, "jobs", "twice"), Result: []byte("2")}))
 
 	flow("half", "finished", "running")
-	check(s.AckWithResult(ctx, claimID(s, "jobs", "finished"), []byte("3")))
+	must(s.Update(ctx, queue.AckChange{Receipt: claimID(s, "jobs", "finished"), Result: []byte("3")}))
 	must(s.Update(ctx, queue.ExtendChange{Receipt: claimID(s, "jobs", "running"), Progress: one}))
 	flow("failed", "broken")
 	must(s.Fail(ctx, claimID(s, "jobs", "broken"), queue.FailOptions{Cause: "bounced"}))
@@ -97,7 +97,7 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 			for _, child := range must(to.Children(ctx, d.Receipt.Ref())) {
 				out = append(out, string(child.Result))
 			}
-			check(to.AckWithResult(ctx, d.Receipt, []byte("4")))
+			must(to.Update(ctx, queue.AckChange{Receipt: d.Receipt, Result: []byte("4")}))
 		}
 		return out
 	}
@@ -154,7 +154,7 @@ func TestLargeResults(t *testing.T) {
 	from := memory.New(nil)
 	for range perPage + 10 {
 		e := must(from.Enqueue(ctx, "q", queue.Message{Payload: one, Retention: time.Hour}))
-		check(from.AckWithResult(ctx, claimID(from, "q", e.ID), bytes.Repeat(one, rules.MaxInlineBytes)))
+		must(from.Update(ctx, queue.AckChange{Receipt: claimID(from, "q", e.ID), Result: bytes.Repeat(one, rules.MaxInlineBytes)}))
 	}
 	forEngines(t, func(t *testing.T, create func() store) {
 		to := create()

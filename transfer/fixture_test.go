@@ -73,7 +73,7 @@ func creator(t *testing.T, engine string) func() store {
 		t.Cleanup(func() {
 			defer s.Close()
 			if file, ok := s.(*holdfast.Store); ok {
-				if r, err := filestore.VerifyDir(ctx, file.Dir(), nil, filestore.VerifyOptions{}); err != nil || !r.OK {
+				if r, err := holdfast.VerifyDir(ctx, file.Dir(), nil, filestore.VerifyOptions{}); err != nil || !r.OK {
 					t.Errorf("verify: %+v, %v", r, err)
 				}
 			} else if err := s.(interface{ Verify(context.Context) error }).Verify(ctx); err != nil {

@@ -121,8 +121,8 @@ func flowOf(id string, children ...queue.Flow) queue.Flow {
 func TestDoubtfulMessagesAreReprocessedOnlyByName(t *testing.T) {
 	forEngines(t, func(t *testing.T, create func() store) {
 		from := newFileStore(t)
-		must(from.EnqueueFlow(ctx, flowOf("root", flowOf("parent", flowOf("doubt-child"), flowOf("sibling")))))
-		must(from.EnqueueFlow(ctx, flowOf("doubt-parent", flowOf("doubt-other"))))
+		must(from.Update(ctx, flowOf("root", flowOf("parent", flowOf("doubt-child"), flowOf("sibling")))))
+		must(from.Update(ctx, flowOf("doubt-parent", flowOf("doubt-other"))))
 		enqueue(from, "q", "failed", "", 0)
 		must(from.Fail(ctx, must(from.Load(ctx, "q", "failed", queue.LoadOptions{})).Receipt, queue.FailOptions{}))
 		to := create()
@@ -154,8 +154,8 @@ func TestSalvageFailsTheParentOfALostChild(t *testing.T) {
 		from := newFileStore(t)
 		optional := flowOf("doubt")
 		optional.Optional = true
-		must(from.EnqueueFlow(ctx, flowOf("parent", flowOf("lost"), flowOf("sibling"))))
-		must(from.EnqueueFlow(ctx, flowOf("tolerant", optional)))
+		must(from.Update(ctx, flowOf("parent", flowOf("lost"), flowOf("sibling"))))
+		must(from.Update(ctx, flowOf("tolerant", optional)))
 		to := create()
 		r, lost := salvageKeys(t, from, to, damagedKeys{gone: []string{"slot q lost"}, doubtful: []string{"slot q doubt"}})
 		if r.FailedParents != 1 || r.Lost.Payloads != 1 || len(lost) != 1 || string(lost[0].JSON) != `"lost"` {
@@ -169,7 +169,7 @@ func TestSalvageFailsTheParentOfALostChild(t *testing.T) {
 // The cancellation of a flow reaches the children only at the next sweep.
 func TestSalvageOfACancelledFlow(t *testing.T) {
 	from := newFileStore(t)
-	must(from.EnqueueFlow(ctx, flowOf("root", flowOf("parent", flowOf("child")))))
+	must(from.Update(ctx, flowOf("root", flowOf("parent", flowOf("child")))))
 	must(from.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "q", ID: "root"}}))
 	create := creator(t, "file")
 	alterLink := func(m *core.Message) {

@@ -37,14 +37,14 @@ func fillDoomed(s store) store {
 	add("steps", queue.Message{ID: "checkpoint", Payload: one})
 	check(s.SaveCheckpoint(ctx, claimID(s, "steps", "checkpoint"), doomed))
 	add("steps", queue.Message{ID: "retained", Payload: doomed, Retention: time.Hour})
-	check(s.AckWithResult(ctx, claimID(s, "steps", "retained"), one))
+	must(s.Update(ctx, queue.AckChange{Receipt: claimID(s, "steps", "retained"), Result: one}))
 	for _, f := range []queue.Flow{
 		flow("requires", one, false, flow("required", doomed, false)),
 		flow("tolerates", one, false, flow("optional", doomed, true)),
 		flow("parent", doomed, false, flow("orphan", one, false)),
 		flow("z-both", doomed, false, flow("a-both", doomed, false)),
 	} {
-		must(s.EnqueueFlow(ctx, f))
+		must(s.Update(ctx, f))
 	}
 	return s
 }

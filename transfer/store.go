@@ -17,13 +17,14 @@ type endpoint struct {
 	file filestore.Store // nil for the other engines
 }
 
-// endpointOf accepts the *Store of any engine, but not a wrapper around one.
+// endpointOf returns the engine below s.
 func endpointOf(s queue.Store) (endpoint, error) {
-	if !core.HasTransfer(s) {
-		return endpoint{}, fmt.Errorf("%T is not the store of an engine; pass the store that it wraps: %w", s, queue.ErrInvalid)
+	records := core.TransferOf(s)
+	if records == nil {
+		return endpoint{}, fmt.Errorf("the Unwrap method of %T does not lead to an engine; return the inner store's Unwrap from it: %w", s, queue.ErrInvalid)
 	}
 	file, _ := filestore.As(s)
-	return endpoint{core.TransferOf(s), s.ID(), file}, nil
+	return endpoint{records, s.ID(), file}, nil
 }
 
 // storeSource reads the records of a store, which must stay at one revision.

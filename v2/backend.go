@@ -14,8 +14,19 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// operations provides the methods of queue.Store.
-type operations = core.Store
+// operations is the queue.Store that a Store embeds. It has the methods of the
+// core, and declares those that this engine implements itself.
+type operations struct {
+	*core.Store
+	handle *Store
+}
+
+// Unwrap implements queue.Store.
+func (s operations) Unwrap() queue.Store { return s.handle }
+
+// Transfer gives package transfer access to the stored records. Applications
+// call that package instead.
+func (s *Store) Transfer() core.Transfer { return core.NewTransfer(backend{s}) }
 
 // backend runs the state machine's operations through the commit pipeline.
 type backend struct{ *Store }

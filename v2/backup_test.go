@@ -403,9 +403,9 @@ func TestPublicVerify(t *testing.T) {
 func withNotes(t testing.TB, s *holdfast.Store, name string) {
 	ctx := t.Context()
 	mustDo(t, s.Configure(ctx, name, storetest.EverySetting), second(s.SetPeriodic(ctx, storetest.EveryMinute(name))),
-		second(s.EnqueueFlow(ctx, storetest.FlowTo(name))), second(s.Enqueue(ctx, name, storetest.WithEveryOption)))
+		second(s.Update(ctx, storetest.FlowTo(name))), second(s.Enqueue(ctx, name, storetest.WithEveryOption)))
 	for _, d := range mustClaim(t, s, name, queue.ClaimOptions{Max: 2, WithoutHolder: true}) {
-		mustDo(t, s.AckWithResult(ctx, d.Receipt, []byte(`{"sent":true}`)))
+		mustDo(t, second(s.Update(ctx, queue.AckChange{Receipt: d.Receipt, Result: []byte(`{"sent":true}`)})))
 	}
 	again := storetest.WithEveryOption
 	again.Unique = "another"

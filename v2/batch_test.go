@@ -32,21 +32,22 @@ func TestBatchSharesUncertainty(t *testing.T) {
 		}
 		us = append(us, u)
 	}
-	if len(us[0].Enqueued) != 1 || us[0].Enqueued[0].ID != "a" {
-		t.Errorf("the enqueue's tentative result: %+v", us[0].Enqueued)
+	if e, _ := us[0].Result.(queue.Enqueued); e.ID != "a" {
+		t.Errorf("the enqueue's tentative result: %+v", us[0].Result)
 	}
 	if !errors.Is(us[1].Refused, queue.ErrDuplicate) {
 		t.Errorf("the refusal: %v", us[1].Refused)
 	}
-	if len(us[2].Deliveries) != 1 || us[2].Deliveries[0].Receipt.ID != "a" {
-		t.Errorf("the claim's tentative result: %+v", us[2].Deliveries)
+	claimed, _ := us[2].Result.(queue.Claimed)
+	if len(claimed.Deliveries) != 1 || claimed.Deliveries[0].Receipt.ID != "a" {
+		t.Errorf("the claim's tentative result: %+v", claimed.Deliveries)
 	}
 	// The rename took effect, so the commit resolves as done.
 	committed, err := s.Resolve(t.Context(), us[0])
 	if err != nil || !committed {
 		t.Fatalf("resolve: %v, %v", committed, err)
 	}
-	if err := s.Ack(t.Context(), us[2].Deliveries[0].Receipt); err != nil {
+	if err := s.Ack(t.Context(), claimed.Deliveries[0].Receipt); err != nil {
 		t.Errorf("tentative receipt of a successful commit: %v", err)
 	}
 }

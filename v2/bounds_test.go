@@ -74,7 +74,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 		t.Fatal("the size was not found in the state")
 	}
 	mustDo(t, os.WriteFile(path, []byte(forged), 0o600))
-	r, err := filestore.VerifyDir(t.Context(), dir, nil, filestore.VerifyOptions{})
+	r, err := holdfast.VerifyDir(t.Context(), dir, nil, filestore.VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || !strings.Contains(r.Faults[0].Reason, "ends after 9 of 9007199254740990") {
 		t.Errorf("verify: %+v, %v", r, err)
 	}

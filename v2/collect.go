@@ -56,7 +56,7 @@ func (s admin) Collect(ctx context.Context, o filestore.CollectOptions) (filesto
 // on a full disk, and may be interrupted and repeated at any time. It returns
 // ErrDeferred while a backup, a verification or another collection runs, and
 // deletes nothing if the index is damaged.
-func (s *Store) CollectGarbage(ctx context.Context) (freed int64, err error) {
-	r, err := admin{s}.Collect(ctx, filestore.CollectOptions{})
+func (s operations) CollectGarbage(ctx context.Context) (freed int64, err error) {
+	r, err := admin{s.handle}.Collect(ctx, filestore.CollectOptions{})
 	return r.FreedBytes, err
 }

@@ -23,13 +23,13 @@ import (
 //     depending on whether they free anything.
 //
 // It measures the filesystem after each commit and every 30 s, without the lock.
-func (s *Store) WaitGarbage(ctx context.Context) error {
-	waiter, err := s.wake.Join()
+func (s operations) WaitGarbage(ctx context.Context) error {
+	waiter, err := s.handle.wake.Join()
 	if err != nil {
 		return err
 	}
-	defer s.wake.Leave(waiter)
-	h, err := s.session.Reopen(true)
+	defer s.handle.wake.Leave(waiter)
+	h, err := s.handle.session.Reopen(true)
 	if err != nil {
 		return err
 	}
@@ -39,20 +39,20 @@ func (s *Store) WaitGarbage(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		capacity, err := s.session.Capacity(h)
+		capacity, err := s.handle.session.Capacity(h)
 		if err != nil {
 			return err
 		}
-		due, recheck := s.pressure.check(commit, capacity)
+		due, recheck := s.handle.pressure.check(commit, capacity)
 		if due {
 			return nil
 		}
-		now := s.now().Wall
+		now := s.handle.now().Wall
 		seen := notify.Observe(commit, file, now)
 		if recheck > 0 {
 			seen.Next = now.Add(recheck).UnixMilli() + 1
 		}
-		if err := s.wake.Wait(ctx, waiter, seen); err != nil {
+		if err := s.handle.wake.Wait(ctx, waiter, seen); err != nil {
 			return err
 		}
 	}

@@ -48,6 +48,6 @@
 // # Limits
 //
 // Finished payloads and replaced index segments stay on disk until
-// [Store.CollectGarbage], which worker.Options.CollectEvery calls when needed. Network
+// CollectGarbage, which worker.Options.CollectEvery calls when needed. Network
 // filesystems and Windows are not supported.
 package holdfast

@@ -21,8 +21,8 @@ import (
 // behind this handle's other calls. If the lock is taken, it watches for progress
 // for up to 1.5 s. Without progress, stuck_lock is a warning until the commit is
 // 5 s old, because a slow disk looks the same.
-func (s *Store) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
-	check := &healthCheck{store: s}
+func (s operations) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
+	check := &healthCheck{store: s.handle}
 	defer check.close()
 	report, err := check.examine(ctx, o)
 	if err != nil {

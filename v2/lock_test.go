@@ -272,7 +272,7 @@ func TestLockFileTooLong(t *testing.T) {
 	if _, err := s.Recover(t.Context()); !errors.Is(err, queue.ErrCorrupt) {
 		t.Errorf("recover: %v", err)
 	}
-	r, err := filestore.VerifyDir(t.Context(), dir, nil, filestore.VerifyOptions{})
+	r, err := holdfast.VerifyDir(t.Context(), dir, nil, filestore.VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || r.Faults[0].Code != "lock" {
 		t.Errorf("verify: %+v, %v", r, err)
 	}

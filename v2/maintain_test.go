@@ -152,7 +152,7 @@ func TestResultsOnAFullDisk(t *testing.T) {
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 30})
 	d.SetFree(0)
 	n, result := 0, []byte(`"`+strings.Repeat("x", 4<<10)+`"`)
-	ack := func() error { return s.AckWithResult(ctx, held[n].Receipt, result) }
+	ack := func() error { return second(s.Update(ctx, queue.AckChange{Receipt: held[n].Receipt, Result: result})) }
 	for n < 28 && ack() == nil {
 		n++
 	}
@@ -179,7 +179,7 @@ func TestUncertainTick(t *testing.T) {
 				_, err = f.Reap(ctx, queue.ReapOptions{})
 			}
 			u, ok := errors.AsType[*queue.UncertainError](err)
-			if !ok || (u.Refused != nil) != claims || u.Deliveries != nil {
+			if !ok || (u.Refused != nil) != claims || (u.Result == nil) != claims {
 				t.Fatalf("claims %v: got %#v", claims, err)
 			}
 			if got := mustClaim(t, f.Store, "mail", queue.ClaimOptions{Max: 9}); len(got) != 1 {
@@ -199,7 +199,7 @@ func TestWaitOutcomeReadOnlyAndStale(t *testing.T) {
 	var got queue.Outcome
 	wait := wakeGo(func() (err error) { got, err = reader.WaitOutcome(ctx, ref); return err })
 	awaitReads(reader, 1)
-	mustDo(t, s.AckWithResult(ctx, mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt, []byte(`42`)), <-wait)
+	mustDo(t, second(s.Update(ctx, queue.AckChange{Receipt: mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt, Result: []byte(`42`)})), <-wait)
 	if got.State != queue.Completed || string(got.Result) != "42" {
 		t.Errorf("got %+v", got)
 	}

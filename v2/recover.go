@@ -77,16 +77,16 @@ func RecreateLock(ctx context.Context, dir string, o *Options) error {
 // Resolve reports whether the uncertain commit u happened, recovering from it
 // first if necessary. It returns ErrStaleLock if another owner's record is in
 // the lock, and queue.ErrUnresolved after more than 64 later recoveries.
-func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
+func (s operations) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
 	if u == nil {
 		return false, fmt.Errorf("no commit to resolve: %w", queue.ErrInvalid)
 	}
 	token, ours := strings.CutPrefix(u.Commit, s.ID()+":")
 	commit, ok := disk.ParseToken(token)
 	if !ours || !ok {
-		return false, fmt.Errorf("commit %q does not belong to store %s: %w", u.Commit, s.id, queue.ErrInvalid)
+		return false, fmt.Errorf("commit %q does not belong to store %s: %w", u.Commit, s.handle.id, queue.ErrInvalid)
 	}
-	err = s.submit(ctx, &call{writes: true, apply: func(v *view) error {
+	err = s.handle.submit(ctx, &call{writes: true, apply: func(v *view) error {
 		committed, ok = v.base.Happened(commit, u.Revision)
 		if !ok {
 			return fmt.Errorf("revision %d is too old to resolve: %w", u.Revision, queue.ErrUnresolved)

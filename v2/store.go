@@ -35,9 +35,13 @@ import (
 // [Open] would now refuse them with this handle's options, the call changes
 // nothing and returns that error, or queue.ErrReplaced if one of them was moved,
 // removed or replaced. The handle works again once the change is undone.
+//
+// CollectGarbage works on a full disk. It returns ErrDeferred while a backup, a
+// verification or another collection runs. Resolve returns queue.ErrUnresolved
+// after 64 later recoveries. After Close, which may be repeated, this process
+// still counts as the live holder of its claims.
 type Store struct {
-	*operations
-	link
+	queue.Store
 
 	dir      string
 	opts     Options
@@ -57,8 +61,6 @@ type Store struct {
 	pressure pressure // decides when WaitGarbage returns
 }
 
-var _ queue.Store = (*Store)(nil)
-
 // newStore returns a handle that is not attached to its files yet.
 func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 	dir, err := filepath.Abs(dir) // the process may change its working directory
@@ -66,7 +68,6 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{dir: dir, readOnly: readOnly}
-	s.link = filestore.NewLink(admin{s})
 	if o != nil {
 		s.opts = *o
 	}
@@ -82,7 +83,7 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 		Index: s.opts.seam.Index, MinReserve: s.opts.seam.MinReserve, MinFreeBytes: s.opts.MinFreeBytes,
 		OnCommit: s.wake.Committed,
 	}}
-	s.operations = core.NewStore(backend{s}, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth)
+	s.Store = operations{core.NewStore(backend{s}, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth), s}
 	return s, nil
 }
 
@@ -205,7 +206,7 @@ func (s *Store) now() core.Instant { return s.opts.seam.Clock.Now() }
 func (s *Store) Dir() string { return s.dir }
 
 // ID returns the store's random ID, which is part of every receipt.
-func (s *Store) ID() string { return s.id.String() }
+func (s operations) ID() string { return s.handle.id.String() }
 
 // Close waits for a running commit and makes all other calls return
 // queue.ErrClosed. Claims remain, and this process still counts as their live
@@ -213,8 +214,8 @@ func (s *Store) ID() string { return s.id.String() }
 //
 // Close does not wait for a lock that another handle holds. If a call was waiting
 // for it, the store's files stay open until that handle unlocks.
-func (s *Store) Close() error {
-	s.wake.Close()
-	s.batcher.Close()
+func (s operations) Close() error {
+	s.handle.wake.Close()
+	s.handle.batcher.Close()
 	return nil
 }

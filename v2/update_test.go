@@ -98,15 +98,16 @@ func TestUpdateUncertain(t *testing.T) {
 	)
 	w.Arm(faultfs.Plan{})
 	var u *queue.UncertainError
-	if !errors.As(err, &u) || len(u.Applied) != 6 {
+	if !errors.As(err, &u) || len(u.Result.([]queue.Applied)) != 6 {
 		t.Fatalf("got %v with %+v, want an uncertain commit", err, u)
 	}
 	if yes, err := s.Resolve(t.Context(), u); !yes || err != nil {
 		t.Fatalf("resolve: %v, %v", yes, err)
 	}
-	loaded := u.Applied[0].Claimed.Deliveries
-	if len(loaded) != 1 || loaded[0].Receipt.ID != "m005" || u.Applied[2].Returned.Cause != queue.ReapedByOperator || u.Applied[5].Returned.FailedName != "m004" {
-		t.Errorf("outcomes %+v", u.Applied)
+	applied := u.Result.([]queue.Applied)
+	loaded := applied[0].Claimed.Deliveries
+	if len(loaded) != 1 || loaded[0].Receipt.ID != "m005" || applied[2].Returned.Cause != queue.ReapedByOperator || applied[5].Returned.FailedName != "m004" {
+		t.Errorf("outcomes %+v", applied)
 	}
 	mustDo(t, s.Ack(t.Context(), loaded[0].Receipt), s.Release(t.Context(), d[2].Receipt, queue.ReleaseOptions{}))
 	got := ""

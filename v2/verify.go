@@ -59,9 +59,10 @@ func (s admin) Verify(ctx context.Context, o filestore.VerifyOptions) (filestore
 	return filestore.Report{}, fmt.Errorf("%s changed during each of %d reads: %w", disk.StateFile, maxReadings, ErrBusy)
 }
 
-// verifyDir opens the store in dir read-only and verifies it. If the store is
+// VerifyDir opens the store in dir read-only and verifies it. If the store is
 // too corrupt to open, the report has that as its only fault.
-func verifyDir(ctx context.Context, dir string, o *Options, v filestore.VerifyOptions) (filestore.Report, error) {
+// It serves the command holdfast verify; applications call [Store.Verify].
+func VerifyDir(ctx context.Context, dir string, o *Options, v filestore.VerifyOptions) (filestore.Report, error) {
 	s, err := OpenReadOnly(ctx, dir, o)
 	if errors.Is(err, queue.ErrCorrupt) {
 		return verify.CorruptReport(err), nil

@@ -35,7 +35,7 @@ func TestVerifyReadError(t *testing.T) {
 			w := faultfs.Wrap(d.Process(), faultfs.FailMatching(func(o fsguard.Op, path string) bool {
 				return o == op && strings.Contains(path, disk.ObjectsDir+"/")
 			}, errno, 0))
-			r, err := filestore.VerifyDir(t.Context(), simDir, storetest.Options(seam.Options{FS: w}), filestore.VerifyOptions{})
+			r, err := holdfast.VerifyDir(t.Context(), simDir, storetest.Options(seam.Options{FS: w}), filestore.VerifyOptions{})
 			if !errors.Is(err, errno) || r.OK || len(r.Faults) > 0 {
 				t.Errorf("%v at %s: %+v, %v", errno, op, r, err)
 			}
@@ -46,7 +46,7 @@ func TestVerifyReadError(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := filestore.VerifyDir(ctx, t.TempDir(), nil, filestore.VerifyOptions{}); !errors.Is(err, context.Canceled) {
+	if _, err := holdfast.VerifyDir(ctx, t.TempDir(), nil, filestore.VerifyOptions{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled context: %v", err)
 	}
 }

@@ -88,11 +88,13 @@ func (c *calls) commit(ctx context.Context, op string, changes []queue.Change, a
 			}
 		}
 		original := err
-		if committed, open := c.resolve(u, err); open != nil {
+		committed, open := c.resolve(u, err)
+		applied, _ := u.Result.([]queue.Applied)
+		if open != nil {
 			outcomes = nil
 			err = open
-		} else if committed && len(u.Applied) == len(changes) {
-			outcomes = u.Applied
+		} else if committed && len(applied) == len(changes) {
+			outcomes = applied
 			err = nil
 		} else if committed && u.Refused != nil {
 			outcomes = nil

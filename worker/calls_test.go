@@ -52,7 +52,7 @@ func TestUncertainCommit(t *testing.T) {
 					}
 					once = true
 					s.tap.takeCalls()
-					u.Applied = outs
+					u.Result = outs
 					return nil, u
 				}
 				s.tap.before = func(call string) error {
@@ -61,7 +61,7 @@ func TestUncertainCommit(t *testing.T) {
 					}
 					once = true
 					s.tap.takeCalls()
-					u.Applied = make([]queue.Applied, 2)
+					u.Result = make([]queue.Applied, 2)
 					return u
 				}
 				var store queue.Store = s.tap
@@ -109,7 +109,7 @@ func TestUncertainSettlements(t *testing.T) {
 						return outs, err
 					}
 					once = true
-					return nil, &queue.UncertainError{Applied: outs, Err: errDisk}
+					return nil, &queue.UncertainError{Result: outs, Err: errDisk}
 				}
 				w := s.start(Options{}, func(context.Context, *Job[string]) error { return c.directive })
 				s.pass(time.Second)
@@ -171,5 +171,5 @@ func (f *uncertainReapStore) Reap(ctx context.Context, o queue.ReapOptions) ([]q
 		return returned, err
 	}
 	f.once = true
-	return nil, &queue.UncertainError{Returned: returned, Err: errDisk}
+	return nil, &queue.UncertainError{Result: returned, Err: errDisk}
 }

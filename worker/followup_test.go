@@ -304,7 +304,7 @@ func TestOnAckUncertain(t *testing.T) {
 						return nil
 					}
 					once = true
-					return &queue.UncertainError{Applied: outs, Err: errDisk}
+					return &queue.UncertainError{Result: outs, Err: errDisk}
 				}
 				if happened {
 					s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {

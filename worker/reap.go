@@ -41,7 +41,7 @@ func (rp *reaper) start() bool {
 		original := err
 		committed, err := rp.calls.resolve(u, err)
 		if committed {
-			returned = u.Returned
+			returned, _ = u.Result.([]queue.Returned)
 			err = u.Refused
 		}
 		return func() {

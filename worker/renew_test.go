@@ -171,7 +171,7 @@ func TestRenewalResolvesUncertainSettlement(t *testing.T) {
 		}
 		s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 			if strings.HasPrefix(call, "ack") {
-				return nil, &queue.UncertainError{Applied: outs, Err: errDisk}
+				return nil, &queue.UncertainError{Result: outs, Err: errDisk}
 			}
 			return outs, err
 		}

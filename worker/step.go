@@ -124,7 +124,7 @@ var errAttachedInStep = fmt.Errorf("OnAck or SetResult was called while it ran, 
 //	}
 //
 // The store's clock times the sleep, and it survives restarts. It counts no
-// failure. Store.RunNow and Store.Load end it early. Later messages of the same
+// failure. A RunNowChange or a Load ends it early. Later messages of the same
 // key wait for it. A negative d means 0.
 //
 // Once a sleep has begun, Step and Sleep return its error and start nothing, so

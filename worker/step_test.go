@@ -328,8 +328,10 @@ func TestSleep(t *testing.T) {
 		meanwhile func(*fixture)
 		wakes     string
 	}{
-		"lasts":   {func(*fixture) {}, "1h0m0s"},
-		"run now": {func(s *fixture) { _ = s.store.RunNow(s.t.Context(), queue.Ref{Queue: "mail", ID: "a"}) }, "1m0s"},
+		"lasts": {func(*fixture) {}, "1h0m0s"},
+		"run now": {func(s *fixture) {
+			_, _ = s.store.Update(s.t.Context(), queue.RunNowChange{Ref: queue.Ref{Queue: "mail", ID: "a"}})
+		}, "1m0s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {

@@ -57,7 +57,7 @@ func checkDrain(ctx context.Context, seed uint64, wrap func(queue.Store) queue.S
 			case e.State == queue.Processing && e.Deadline.IsZero():
 				must(s.Reap(ctx, queue.ReapOptions{Receipt: &e.Receipt}))
 			case e.NotBefore.Year() == 9999:
-				_ = s.RunNow(ctx, queue.Ref{Queue: name, ID: e.ID}) // the reap of a child may have ended it
+				_, _ = s.Update(ctx, queue.RunNowChange{Ref: queue.Ref{Queue: name, ID: e.ID}}) // the reap of a child may have ended it
 			}
 		}
 	}

@@ -11,8 +11,6 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var _ queue.Store = (*Store)(nil)
-
 // Options configures a store. The zero value is valid.
 type Options struct {
 	// MaxPayloadBytes limits the size of a payload. Zero or less: 16 MiB.
@@ -29,12 +27,24 @@ type Options struct {
 
 // Store is a [queue.Store] in memory. Create one with [New].
 type Store struct {
-	*operations
+	queue.Store
 	db *database
 }
 
-// operations provides the methods of queue.Store.
-type operations = core.Store
+// operations is the queue.Store that a Store embeds. It has the methods of the
+// core, and declares those that this engine implements itself.
+type operations struct {
+	*core.Store
+	handle *Store
+	db     *database
+}
+
+// Unwrap implements queue.Store.
+func (s operations) Unwrap() queue.Store { return s.handle }
+
+// Transfer gives package transfer access to the stored records. Applications
+// call that package instead.
+func (s *Store) Transfer() core.Transfer { return core.NewTransfer(s.db) }
 
 // New returns an empty store. o may be nil.
 func New(o *Options) *Store {
@@ -47,17 +57,19 @@ func New(o *Options) *Store {
 	db.tables.Set(created.Key, created.Value, false)
 	maxBytes := cmp.Or(max(o.MaxPayloadBytes, 0), rules.DefaultMaxPayloadBytes)
 	maxDepth := cmp.Or(max(o.MaxPayloadDepth, 0), rules.DefaultMaxPayloadDepth)
-	return &Store{core.NewStore(db, maxBytes, maxDepth), db}
+	s := &Store{db: db}
+	s.Store = operations{core.NewStore(db, maxBytes, maxDepth), s, db}
+	return s
 }
 
 func newToken() string { return strings.ToLower(rand.Text()) }
 
 // ID returns the store's random ID, which is part of every receipt.
-func (s *Store) ID() string { return s.db.id }
+func (s operations) ID() string { return s.db.id }
 
 // Close makes waiting and later calls return queue.ErrClosed. It may be called
 // more than once.
-func (s *Store) Close() error {
+func (s operations) Close() error {
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
 	s.db.closed = true

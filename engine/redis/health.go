@@ -15,7 +15,7 @@ import (
 //
 // It uses a connection of its own, and gives up on the server after about three
 // seconds. A replica counts as missing once it has been silent for three seconds.
-func (s *Store) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
+func (s operations) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
 	report, err := s.examine(ctx, o)
 	if err != nil {
 		return queue.Health{}, err
@@ -28,7 +28,7 @@ func (s *Store) Health(ctx context.Context, o queue.HealthOptions) (queue.Health
 	return report.Health(), nil
 }
 
-func (s *Store) examine(ctx context.Context, o queue.HealthOptions) (*core.Report, error) {
+func (s operations) examine(ctx context.Context, o queue.HealthOptions) (*core.Report, error) {
 	if err := checkQueues(o.Queues); err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func (s *Store) examine(ctx context.Context, o queue.HealthOptions) (*core.Repor
 }
 
 // addServer adds the findings about the server.
-func (s *Store) addServer(ctx context.Context, report *core.Report, o queue.HealthOptions) error {
+func (s operations) addServer(ctx context.Context, report *core.Report, o queue.HealthOptions) error {
 	server, err := s.probe.conn.Inspect(ctx)
 	if err != nil {
 		return err

@@ -22,10 +22,10 @@ type lostReply struct {
 }
 
 // Resolve implements [queue.Store]. An UncertainError of this engine has no
-// results at first; Resolve fills them in, so do not share u between goroutines.
+// Result at first; Resolve fills it in, so do not share u between goroutines.
 // If it returns false, the call can no longer take effect. Fifteen minutes after
 // the call it returns queue.ErrUnresolved.
-func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
+func (s operations) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
 	if u == nil {
 		return false, fmt.Errorf("no commit to resolve: %w", queue.ErrInvalid)
 	}

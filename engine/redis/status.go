@@ -77,7 +77,7 @@ func checkQueues(names []string) error {
 
 // Status implements queue.Store. It reads the primary, and does not wait for
 // replicas as Wait does.
-func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+func (s operations) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
 	return s.r.status(ctx, o)
 }
 
@@ -90,7 +90,7 @@ func (r *runner) status(ctx context.Context, o queue.StatusOptions) (queue.Statu
 }
 
 // Reap implements queue.Store. Leases end only by their deadline or by receipt.
-func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+func (s operations) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
 	o, err := validate.ReapOptions(o)
 	if err = cmp.Or(err, checkQueues(o.Queues)); err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned
 		}
 	}
 	o.Queues = slices.Compact(slices.Sorted(slices.Values(o.Queues)))
-	return s.operations.Reap(ctx, o)
+	return s.Client.Reap(ctx, o)
 }
 
 // overdueQueues returns the queues with an expired lease, or at least the first

@@ -44,16 +44,33 @@ type Options struct {
 }
 
 // Store is a [queue.Store] on a Redis or Valkey server.
+//
+// Leases end only by their deadline or by receipt. Wait and WaitOutcome return
+// only what the required replicas have, whereas Status reads the primary. A
+// message wakes about one WaitDue call among all handles.
+//
+// Resolve fills in the Result of an UncertainError, so do not share that between
+// goroutines. Fifteen minutes after the call it returns queue.ErrUnresolved.
 type Store struct {
-	*operations
-	r     *runner
-	probe *runner // for Health; it only reads
+	queue.Store
+	r *runner
 }
 
-// operations provides most methods of queue.Store.
-type operations = core.Client
+// operations is the queue.Store that a Store embeds. It has the methods of the
+// core, and declares those that this engine implements itself.
+type operations struct {
+	*core.Client
+	handle *Store
+	r      *runner
+	probe  *runner // for Health; it only reads
+}
 
-var _ queue.Store = (*Store)(nil)
+// Unwrap implements queue.Store.
+func (s operations) Unwrap() queue.Store { return s.handle }
+
+// Transfer gives package transfer access to the stored records. Applications
+// call that package instead.
+func (s *Store) Transfer() core.Transfer { return core.NewTransfer(s.r) }
 
 // Open opens an existing store and writes nothing. See the package documentation
 // for the URL. Errors wrap queue.ErrInvalid, ErrUnavailable, ErrDenied, ErrUnsafe,
@@ -105,7 +122,8 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 	r.batcher = groupcommit.New(r, 0)
 	maxBytes := cmp.Or(o.MaxPayloadBytes, rules.DefaultMaxPayloadBytes)
 	probe := &runner{conn: c.NewProbe(), keys: r.keys, clock: r.clock}
-	s := &Store{core.NewClient(r, maxBytes, cmp.Or(o.MaxPayloadDepth, rules.DefaultMaxPayloadDepth)), r, probe}
+	s := &Store{r: r}
+	s.Store = operations{core.NewClient(r, maxBytes, cmp.Or(o.MaxPayloadDepth, rules.DefaultMaxPayloadDepth)), s, r, probe}
 	r.id, err = identify(r, ctx)
 	if err != nil {
 		s.Close()
@@ -137,10 +155,10 @@ func query[T any](ctx context.Context, r *runner, name string, args ...any) (out
 }
 
 // ID returns the store's random ID, which is part of every receipt.
-func (s *Store) ID() string { return s.r.id }
+func (s operations) ID() string { return s.r.id }
 
 // Close implements queue.Store. It may be called more than once.
-func (s *Store) Close() error {
+func (s operations) Close() error {
 	defer s.r.batcher.Close()
 	defer s.probe.conn.Close()
 	return s.r.conn.Close() // first, because it ends the retries of a batch

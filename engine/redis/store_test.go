@@ -433,10 +433,12 @@ func TestResolveFillsInResults(t *testing.T) {
 	a, err := f.Show(ctx, "q", "a")
 	f.is(err, nil)
 	f.is(f.Ack(ctx, a[0].Receipt), nil)
-	if committed, err := f.Resolve(ctx, u); err != nil || !committed || len(u.Deliveries) != 1 || string(u.Deliveries[0].Payload) != `"b"` {
-		t.Fatalf("got %v, %v, %+v; want the delivery of b", committed, err, u.Deliveries)
+	committed, err := f.Resolve(ctx, u)
+	claimed, _ := u.Result.(queue.Claimed)
+	if err != nil || !committed || len(claimed.Deliveries) != 1 || string(claimed.Deliveries[0].Payload) != `"b"` {
+		t.Fatalf("got %v, %v, %+v; want the delivery of b", committed, err, claimed.Deliveries)
 	}
-	f.is(f.Ack(ctx, u.Deliveries[0].Receipt), nil)
+	f.is(f.Ack(ctx, claimed.Deliveries[0].Receipt), nil)
 }
 
 func TestInterruptedRemovalResumes(t *testing.T) {

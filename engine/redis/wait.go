@@ -44,7 +44,7 @@ func notificationFilter(names []string, marks string) func(string) bool {
 
 // Wait implements queue.Store. It returns a snapshot only when the required
 // replicas have it.
-func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, error) {
+func (s operations) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, error) {
 	if err := cmp.Or(validate.WaitOptions(o), checkQueues(o.Queues)); err != nil {
 		return queue.Status{}, err
 	}
@@ -81,7 +81,7 @@ type dueOptions struct {
 
 // WaitDue implements queue.Store. A message wakes about one waiting call among
 // all handles. If that call is not followed by a claim, another one is woken.
-func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
+func (s operations) WaitDue(ctx context.Context, queues ...string) error {
 	if err := checkQueues(queues); err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (r *runner) handOver(ctx context.Context, lines []string) {
 }
 
 // NextDue implements queue.Store.
-func (s *Store) NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error) {
+func (s operations) NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error) {
 	if err := checkQueues(queues); err != nil {
 		return time.Time{}, false, err
 	}
@@ -131,8 +131,8 @@ func (s *Store) NextDue(ctx context.Context, queues ...string) (next time.Time, 
 
 // WaitOutcome implements queue.Store. It returns an outcome only when the
 // required replicas have it.
-func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
-	out, err := core.PrepareWait(ctx, s.operations, ref)
+func (s operations) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
+	out, err := core.PrepareWait(ctx, s.Client, ref)
 	if err != nil || out.State == queue.Unknown {
 		return out, err
 	}
@@ -177,7 +177,7 @@ func (r *runner) watchOutcome(ctx context.Context, ref queue.Ref) (_ queue.Outco
 
 // WaitCancelled implements queue.Store. It takes up to a second to notice a claim
 // that was settled with its own receipt.
-func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (out []queue.Receipt, err error) {
+func (s operations) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (out []queue.Receipt, err error) {
 	if err := core.CheckReceipts(receipts); err != nil {
 		return nil, err
 	}

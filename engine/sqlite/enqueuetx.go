@@ -40,6 +40,9 @@ import (
 // EnqueueTx stores no message, ends tx and returns a [queue.FieldError] for "tx".
 // Goroutines may share tx, but must not commit it or roll back to a savepoint
 // while EnqueueTx runs: that could keep a part of the message.
+//
+// To call it on a wrapped store, use store.Unwrap().(*sqlite.Store). The wrapper
+// does not see the call.
 func (s *Store) EnqueueTx(ctx context.Context, tx *sql.Tx, c queue.EnqueueChange) (queue.Enqueued, error) {
 	o := s.db.options
 	return core.NewStore(appTx{s.db, tx}, o.MaxPayloadBytes, o.MaxPayloadDepth).Enqueue(ctx, c.Queue, c.Message)

@@ -114,7 +114,7 @@ func TestFailedSyncIsUncertain(t *testing.T) {
 		must(t, tx.Rollback())
 		u, _ := errors.AsType[*queue.UncertainError](<-first)
 		duplicate, _ := errors.AsType[*queue.UncertainError](<-second)
-		if u == nil || duplicate == nil || u.Enqueued[0].ID != "b" || !errors.Is(duplicate.Refused, queue.ErrDuplicate) {
+		if u == nil || duplicate == nil || u.Result.(queue.Enqueued).ID != "b" || !errors.Is(duplicate.Refused, queue.ErrDuplicate) {
 			t.Fatalf("got %#v and %#v", u, duplicate)
 		}
 

@@ -24,7 +24,7 @@ const (
 // If another connection has the write lock, it watches for progress for up to
 // 1.5 s. Without progress, stuck_lock is a warning until nothing has been written
 // for 5 s, because a slow disk looks the same.
-func (s *Store) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
+func (s operations) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
 	db := s.db
 	report, err := db.examine(ctx, o)
 	if err != nil {

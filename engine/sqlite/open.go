@@ -81,7 +81,9 @@ func openSchema(ctx context.Context, pool *sql.DB, o *Options, mode openMode, sc
 		}
 		return nil, err
 	}
-	return &Store{core.NewStore(db, options.MaxPayloadBytes, options.MaxPayloadDepth), db}, nil
+	s := &Store{db: db}
+	s.Store = operations{core.NewStore(db, options.MaxPayloadBytes, options.MaxPayloadDepth), s, db}
+	return s, nil
 }
 
 // start validates the database, and creates or upgrades the store if necessary.

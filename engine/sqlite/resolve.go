@@ -45,7 +45,7 @@ func findCommit(writers, name string, revision uint64) (bool, error) {
 // its own, which replaces what is left of a lost one in the log, so a crash
 // cannot change the answer. Any handle of the store may call it, until 64 other
 // handles have committed; then it returns queue.ErrUnresolved.
-func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
+func (s operations) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
 	if u == nil {
 		return false, fmt.Errorf("no commit to resolve: %w", queue.ErrInvalid)
 	}

@@ -12,8 +12,6 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var _ queue.Store = (*Store)(nil)
-
 // Options configures a store. The zero value is valid. A value out of range
 // returns queue.ErrInvalid.
 type Options struct {
@@ -79,16 +77,32 @@ func (o Options) checked() (Options, error) {
 }
 
 // Store is a [queue.Store] in a SQLite database. It is safe for concurrent use.
+//
+// Any handle of the store may call Resolve, until 64 other handles have
+// committed. Close, which may be repeated, leaves the *sql.DB open unless
+// Options.CloseDB is set.
 type Store struct {
-	*operations
+	queue.Store
 	db *database
 }
 
-// operations provides the methods of queue.Store.
-type operations = core.Store
+// operations is the queue.Store that a Store embeds. It has the methods of the
+// core, and declares those that this engine implements itself.
+type operations struct {
+	*core.Store
+	handle *Store
+	db     *database
+}
+
+// Unwrap implements queue.Store.
+func (s operations) Unwrap() queue.Store { return s.handle }
+
+// Transfer gives package transfer access to the stored records. Applications
+// call that package instead.
+func (s *Store) Transfer() core.Transfer { return core.NewTransfer(s.db) }
 
 // ID returns the store's random ID, which is part of every receipt.
-func (s *Store) ID() string { return s.db.id }
+func (s operations) ID() string { return s.db.id }
 
 // Verify runs SQLite's integrity check on the whole file, compares the indexes
 // and counts with the messages, and checks every payload's checksum. It returns
@@ -107,4 +121,4 @@ func (s *Store) Verify(ctx context.Context) error {
 // connection's lock. Waiting and later calls return queue.ErrClosed. Leases stay
 // valid. The *sql.DB stays open, unless Options.CloseDB is set. Close may be called
 // more than once.
-func (s *Store) Close() error { return s.db.close() }
+func (s operations) Close() error { return s.db.close() }

@@ -155,10 +155,10 @@ func TestViews(t *testing.T) {
 		flow.Children = append(flow.Children, queue.Flow{Queue: "q", Message: message(id), Optional: true})
 	}
 	must(t, s.Configure(ctx, "q", queue.ConfigureOptions{Retention: new(time.Hour)}))
-	must(t, errOf(s.EnqueueFlow(ctx, flow)))
+	must(t, errOf(s.Update(ctx, flow)))
 	got, err := s.Claim(ctx, "q", queue.ClaimOptions{Max: 2})
 	must(t, err)
-	must(t, s.AckWithResult(ctx, got.Deliveries[0].Receipt, []byte("42")))
+	must(t, errOf(s.Update(ctx, queue.AckChange{Receipt: got.Deliveries[0].Receipt, Result: []byte("42")})))
 	must(t, errOf(s.Fail(ctx, got.Deliveries[1].Receipt, queue.FailOptions{Cause: "no"})))
 	for from, want := range map[string]string{
 		"holdfast_outcomes": "q a completed 42,q b failed no",

@@ -90,11 +90,11 @@ func enqueue(ctx context.Context, store queue.Store) (queue.Ref, error) {
 		IfExists:  queue.Keep,
 		Retention: 2 * time.Hour, // the result must outlast the unique key
 	}, children...)
-	enqueued, err := store.EnqueueFlow(ctx, flow)
+	applied, err := store.Update(ctx, flow)
 	if err != nil {
 		return queue.Ref{}, err
 	}
-	return enqueued[0].Ref(), nil
+	return applied[0].Flow[0].Ref(), nil
 }
 
 // count handles one child. Its result is committed with the ack.

@@ -23,7 +23,7 @@ func (f *fixture) fanIn(n int) queue.Ref {
 		children[i] = node("q", i)
 		children[i].Optional, children[i].Message.Unique = true, fmt.Sprint(i)
 	}
-	return must(f.EnqueueFlow(ctx, node("p", "parent", children...)))[0].Ref()
+	return must(f.Update(ctx, node("p", "parent", children...)))[0].Flow[0].Ref()
 }
 
 // populateNotes adds a periodic message and each kind of note that lasts.
@@ -31,7 +31,7 @@ func (f *fixture) populateNotes() {
 	parent := node("q", "parent", node("q", "live"), node("q", "acked"), node("q", "lost"))
 	parent.Children[0].Message.Unique, parent.Children[0].Message.Priority = "live", 1
 	parent.Children[1].Message.Unique, parent.Children[1].Message.Retention = "acked", time.Minute
-	must(f.EnqueueFlow(ctx, parent))
+	must(f.Update(ctx, parent))
 	f.is(f.Ack(ctx, f.load("acked")), nil)
 	must(f.Fail(ctx, f.load("lost"), queue.FailOptions{}))
 	f.putFailed("acked")
@@ -128,7 +128,7 @@ func TestInterleavedRemovalsLeaveNoParentWaiting(t *testing.T) {
 				var err error
 				switch kind := random.IntN(12); {
 				case kind < 3:
-					_, err = f.EnqueueFlow(ctx, tree(3))
+					_, err = f.Update(ctx, tree(3))
 				case kind < 5:
 					for _, d := range must(f.Claim(ctx, name, queue.ClaimOptions{})).Deliveries {
 						must(f.Retry(ctx, d.Receipt, queue.RetryOptions{MaxFailures: 1}))
@@ -175,7 +175,7 @@ func (f *fixture) interruptRemoval(name string, removal Removal) {
 func TestCancelReachesChildrenBehindARunningGeneration(t *testing.T) {
 	f := newFixture(t)
 	f.putFailed("a")
-	must(f.EnqueueFlow(ctx, node("q", "a", node("q", "child"))))
+	must(f.Update(ctx, node("q", "a", node("q", "child"))))
 	f.is(byname.Reprocess(ctx, f, "a", queue.ReprocessOptions{}), nil)
 	f.load("a")
 	f.equal(must(f.Cancel(ctx, queue.Ref{Queue: "q", ID: "a"})), true)
@@ -185,7 +185,7 @@ func TestCancelReachesChildrenBehindARunningGeneration(t *testing.T) {
 func TestCancelPassesThroughQueuesThatAreBeingDeleted(t *testing.T) {
 	f := newFixture(t)
 	for _, names := range [][2]string{{"p", "r"}, {"r", "p"}} {
-		root := must(f.EnqueueFlow(ctx, node(names[0], "root", node(names[1], "middle", node("q", "")))))[0]
+		root := must(f.Update(ctx, node(names[0], "root", node(names[1], "middle", node("q", "")))))[0].Flow[0]
 		must(f.Update(ctx, queue.CancelChange{Ref: root.Ref()}))
 	}
 	f.interruptRemoval("r", deleteQueue)
@@ -196,7 +196,7 @@ func TestCancelPassesThroughQueuesThatAreBeingDeleted(t *testing.T) {
 
 func TestDamagedChildFailsItsParent(t *testing.T) {
 	f := newFixture(t)
-	must(f.EnqueueFlow(ctx, node("q", "parent", node("q", "child"))))
+	must(f.Update(ctx, node("q", "parent", node("q", "child"))))
 	f.setPayload("child", &Payload{Object: "missing", Size: 1})
 	must(f.Claim(ctx, "q", queue.ClaimOptions{}))
 	f.equal(f.counts(), Counts{Failed: 2})

@@ -67,16 +67,12 @@ const (
 	Enqueue             // adds messages
 )
 
-// Store implements queue.Store, except for Close, on a Backend. The methods are
-// documented in package queue.
+// Store implements queue.Store, except for ID, Unwrap and Close, on a Backend.
+// The methods are documented in package queue.
 type Store struct {
-	*client
+	*Client
 	backend Backend
 }
-
-// client is an unexported name for the embedded field, which would otherwise be
-// a public field of every engine.
-type client = Client
 
 // Client is the part of a Store that every engine shares: the methods that
 // validate their arguments and run operations with a Call.
@@ -135,7 +131,7 @@ func FinishRemoval(ctx context.Context, b Runner, name string) (err error) {
 }
 
 // run runs apply as op and returns its result, or the zero value on an error.
-// uncertain, if not nil, copies the result into an uncertain commit's error.
+// uncertain, if not nil, sets the Result of an uncertain commit's error.
 func run[T any](ctx context.Context, s *Client, op *Op, apply func(*Tx) (T, error), uncertain func(*queue.UncertainError, T)) (T, error) {
 	var out, zero T
 	op.Call.Result = &out
@@ -153,6 +149,9 @@ func run[T any](ctx context.Context, s *Client, op *Op, apply func(*Tx) (T, erro
 	}
 	return out, nil
 }
+
+// sameResult is run's argument uncertain for a method that returns run's result.
+func sameResult[T any](u *queue.UncertainError, out T) { u.Result = out }
 
 // CollectGarbage implements queue.Store for an engine with nothing to collect.
 func (s *Client) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }

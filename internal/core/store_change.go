@@ -245,33 +245,28 @@ func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue
 			}
 		}
 		return out, nil
-	}, func(u *queue.UncertainError, out []queue.Applied) { u.Applied = out })
+	}, sameResult)
 }
 
-// change runs a single change as an operation.
+// change runs a single change, for a method that returns only an error.
 func (s *Client) change(ctx context.Context, c queue.Change) (queue.Applied, error) {
+	return s.runChange(ctx, c, nil)
+}
+
+// changeResult runs a single change, for a method that returns the part of its
+// result that pick selects.
+func changeResult[T any](ctx context.Context, s *Client, c queue.Change, pick func(queue.Applied) T) (T, error) {
+	out, err := s.runChange(ctx, c, func(u *queue.UncertainError, out queue.Applied) { u.Result = pick(out) })
+	return pick(out), err
+}
+
+// runChange runs a single change as an operation. uncertain is passed to run.
+func (s *Client) runChange(ctx context.Context, c queue.Change, uncertain func(*queue.UncertainError, queue.Applied)) (queue.Applied, error) {
 	op := &Op{}
 	c, err := s.prepare(op, c)
 	if err != nil {
 		return queue.Applied{}, err
 	}
 	op.Call = call("apply", &c)
-	return run(ctx, s, op, func(tx *Tx) (queue.Applied, error) { return tx.apply(c) }, addApplied)
-}
-
-func addApplied(u *queue.UncertainError, out queue.Applied) {
-	u.Deliveries = out.Claimed.Deliveries
-	u.Damaged = out.Claimed.Damaged
-	u.Deadline = out.Deadline
-	u.Failed = out.Failed
-	u.Enqueued = out.Flow
-	if out.Enqueued.ID != "" {
-		u.Enqueued = []queue.Enqueued{out.Enqueued}
-	}
-	if out.Cancelling {
-		u.Applied = []queue.Applied{out}
-	}
-	if out.Returned.ID != "" {
-		u.Returned = []queue.Returned{out.Returned}
-	}
+	return run(ctx, s, op, func(tx *Tx) (queue.Applied, error) { return tx.apply(c) }, uncertain)
 }

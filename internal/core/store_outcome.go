@@ -37,7 +37,7 @@ const sweepRetry = 10000
 
 // WaitOutcome implements queue.Store.
 func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
-	out, err := PrepareWait(ctx, s.client, ref)
+	out, err := PrepareWait(ctx, s.Client, ref)
 	if err != nil || out.State == queue.Unknown {
 		return out, err
 	}
@@ -136,18 +136,12 @@ func (s *Client) Children(ctx context.Context, ref queue.Ref) (out []queue.Outco
 
 // Cancel implements queue.Store.
 func (s *Client) Cancel(ctx context.Context, ref queue.Ref) (running bool, err error) {
-	out, err := s.change(ctx, queue.CancelChange{Ref: ref})
+	running, err = changeResult(ctx, s, queue.CancelChange{Ref: ref}, func(out queue.Applied) bool { return out.Cancelling })
 	if err != nil {
-		return out.Cancelling, err
+		return false, err
 	}
 	// The marker for a parent's descendants is durable. If cancelling them fails
 	// here, the next Reap repeats it and returns the error.
 	_ = sweep(ctx, s.runner)
-	return out.Cancelling, nil
-}
-
-// RunNow implements queue.Store.
-func (s *Client) RunNow(ctx context.Context, ref queue.Ref) error {
-	_, err := s.change(ctx, queue.RunNowChange{Ref: ref})
-	return err
+	return running, nil
 }

@@ -80,7 +80,7 @@ func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, 
 	record.PlannedAt = clock.Now
 	next, err := run(ctx, s, &Op{Kind: Grow, Call: call("setPeriodic", p.Queue, p.Name, record)}, func(tx *Tx) (int64, error) {
 		return tx.setPeriodic(p.Queue, p.Name, record)
-	}, nil)
+	}, func(u *queue.UncertainError, next int64) { u.Result = optionalTime(next) })
 	return optionalTime(next), err
 }
 
@@ -93,7 +93,7 @@ func (s *Client) RunPeriodic(ctx context.Context, queueName, name string) (queue
 	op := &Op{Kind: Enqueue, Payloads: []int{rules.MaxInlineBytes}, Call: call("runPeriodic", queueName, name)}
 	return run(ctx, s, op, func(tx *Tx) (queue.Enqueued, error) {
 		return tx.runPeriodic(queueName, name)
-	}, func(u *queue.UncertainError, e queue.Enqueued) { u.Enqueued = []queue.Enqueued{e} })
+	}, sameResult)
 }
 
 // DeletePeriodic implements queue.Store.

@@ -183,7 +183,7 @@ func (s *Store) WaitDue(ctx context.Context, names ...string) error {
 // NextDue implements queue.Store.
 func (s *Store) NextDue(ctx context.Context, names ...string) (next time.Time, ready bool, err error) {
 	var millis int64
-	ready, err = read(ctx, s.client, CheckQueues(names), call("due", names), func(tx *Tx) (due bool, _ error) {
+	ready, err = read(ctx, s.Client, CheckQueues(names), call("due", names), func(tx *Tx) (due bool, _ error) {
 		due, millis = tx.due(names)
 		return due, nil
 	})

@@ -14,24 +14,13 @@ import (
 
 // Enqueue implements queue.Store.
 func (s *Client) Enqueue(ctx context.Context, name string, m queue.Message) (queue.Enqueued, error) {
-	out, err := s.change(ctx, queue.EnqueueChange{Queue: name, Message: m})
-	return out.Enqueued, err
-}
-
-// EnqueueFlow implements queue.Store.
-func (s *Client) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
-	out, err := s.change(ctx, f)
-	return out.Flow, err
+	c := queue.EnqueueChange{Queue: name, Message: m}
+	return changeResult(ctx, s, c, func(out queue.Applied) queue.Enqueued { return out.Enqueued })
 }
 
 // Ack implements queue.Store.
 func (s *Client) Ack(ctx context.Context, r queue.Receipt) error {
-	return s.AckWithResult(ctx, r, nil)
-}
-
-// AckWithResult implements queue.Store.
-func (s *Client) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
-	_, err := s.change(ctx, queue.AckChange{Receipt: r, Result: result})
+	_, err := s.change(ctx, queue.AckChange{Receipt: r})
 	return err
 }
 
@@ -43,20 +32,20 @@ func (s *Client) Release(ctx context.Context, r queue.Receipt, o queue.ReleaseOp
 
 // Retry implements queue.Store.
 func (s *Client) Retry(ctx context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
-	out, err := s.change(ctx, queue.RetryChange{Receipt: r, Options: o})
-	return out.Returned, err
+	c := queue.RetryChange{Receipt: r, Options: o}
+	return changeResult(ctx, s, c, func(out queue.Applied) queue.Returned { return out.Returned })
 }
 
 // Extend implements queue.Store.
 func (s *Client) Extend(ctx context.Context, r queue.Receipt, lease time.Duration) (time.Time, error) {
-	out, err := s.change(ctx, queue.ExtendChange{Receipt: r, Lease: lease})
-	return out.Deadline, err
+	c := queue.ExtendChange{Receipt: r, Lease: lease}
+	return changeResult(ctx, s, c, func(out queue.Applied) time.Time { return out.Deadline })
 }
 
 // Fail implements queue.Store.
 func (s *Client) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
-	out, err := s.change(ctx, queue.FailChange{Receipt: r, Options: o})
-	return out.Failed, err
+	c := queue.FailChange{Receipt: r, Options: o}
+	return changeResult(ctx, s, c, func(out queue.Applied) string { return out.Failed })
 }
 
 // SaveCheckpoint implements queue.Store.
@@ -86,7 +75,7 @@ func (s *Client) EnqueueBatch(ctx context.Context, name string, messages []queue
 			out[i], err = tx.enqueue(name, prepared[i], Meta{})
 			return err
 		})
-	}, func(u *queue.UncertainError, out []queue.Enqueued) { u.Enqueued = out })
+	}, sameResult)
 }
 
 // Claim implements queue.Store.
@@ -108,8 +97,8 @@ func (s *Client) Claim(ctx context.Context, name string, o queue.ClaimOptions) (
 			out.More = out.More || tx.moreLate // one of them may block a key
 			return out, nil
 		}, func(u *queue.UncertainError, out step) {
-			u.Deliveries = out.Claimed.Deliveries
-			u.Damaged = slices.Concat(all.Damaged, out.Claimed.Damaged)
+			damaged := slices.Concat(all.Damaged, out.Claimed.Damaged)
+			u.Result = queue.Claimed{Deliveries: out.Claimed.Deliveries, Damaged: damaged}
 		})
 		switch {
 		case err == nil:
@@ -127,14 +116,26 @@ func (s *Client) Claim(ctx context.Context, name string, o queue.ClaimOptions) (
 
 // Load implements queue.Store.
 func (s *Client) Load(ctx context.Context, name, id string, o queue.LoadOptions) (queue.Delivery, error) {
-	out, err := s.change(ctx, queue.LoadChange{Queue: name, ID: id, Options: o})
-	switch {
-	case err != nil:
+	c := queue.LoadChange{Queue: name, ID: id, Options: o}
+	out, err := s.runChange(ctx, c, func(u *queue.UncertainError, out queue.Applied) {
+		d, refused := loaded(out.Claimed)
+		u.Refused = refused
+		if refused == nil {
+			u.Result = d
+		}
+	})
+	if err != nil {
 		return queue.Delivery{}, err
-	case len(out.Claimed.Damaged) > 0:
-		return queue.Delivery{}, out.Claimed.Damaged[0]
 	}
-	return out.Claimed.Deliveries[0], nil
+	return loaded(out.Claimed)
+}
+
+// loaded returns the one message of a load, or the error for its damage.
+func loaded(c queue.Claimed) (queue.Delivery, error) {
+	if len(c.Damaged) > 0 {
+		return queue.Delivery{}, c.Damaged[0]
+	}
+	return c.Deliveries[0], nil
 }
 
 // Reap implements queue.Store.
@@ -149,15 +150,19 @@ func (s *Client) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returne
 		}
 		out, err := tx.reapOne(*o.Receipt, o.MaxExpiries)
 		return []queue.Returned{out}, err
-	}, func(u *queue.UncertainError, out []queue.Returned) { u.Returned = out })
+	}, sameResult)
 	if err != nil || o.Receipt != nil {
 		return out, err
 	}
 	// An error must not hide the reaped leases. The next Reap meets it again.
-	if err := Maintain(ctx, s.runner); len(out) == 0 {
-		return nil, err
+	err = Maintain(ctx, s.runner)
+	if len(out) > 0 {
+		return out, nil
 	}
-	return out, nil
+	if u, ok := errors.AsType[*queue.UncertainError](err); ok && u.Refused == nil {
+		u.Result = out
+	}
+	return nil, err
 }
 
 // Clear implements queue.Store.
@@ -186,7 +191,7 @@ func (s *Client) remove(ctx context.Context, name string, removal Removal) (uint
 		q.Removal = removal
 		_, removed := q.visible()
 		return step{removed, q.continueRemoval()}, nil
-	}, func(u *queue.UncertainError, out step) { u.Cleared = out.Removed })
+	}, func(u *queue.UncertainError, out step) { u.Result = out.Removed })
 	if err == nil && !out.Done {
 		// The marker is durable, so the call has succeeded. If a step fails, the
 		// next change to the queue repeats it and returns its error.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -87,19 +88,18 @@ type Transfer interface {
 	Check(ctx context.Context) error
 }
 
-// HasTransfer reports whether s is the store of an engine, and not a wrapper.
-func HasTransfer(s queue.Store) bool {
-	_, ok := s.(interface{ transfer() Transfer })
-	return ok
-}
+// NewTransfer returns the Transfer of the store that r serves.
+func NewTransfer(r Runner) Transfer { return transfer{r} }
 
-// TransferOf returns the Transfer of a store, which must embed a Client. Being
-// a function, it stays out of the engines' public APIs.
+// TransferOf returns the Transfer of the engine below s, or nil if s.Unwrap
+// does not lead to an engine.
 func TransferOf(s queue.Store) Transfer {
-	return s.(interface{ transfer() Transfer }).transfer()
+	engine, ok := validate.Unwrap[interface{ Transfer() Transfer }](s)
+	if !ok {
+		return nil
+	}
+	return engine.Transfer()
 }
-
-func (s *Client) transfer() Transfer { return transfer{s.runner} }
 
 type transfer struct{ runner Runner }
 

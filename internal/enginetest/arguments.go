@@ -24,13 +24,13 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 	switch kind := p.IntN(36); {
 	case kind >= 33 && p.extended:
 		f := p.flow(0)
-		return f, "EnqueueFlow", []any{f}
+		return f, "Update", []any{f}
 	case kind >= 31:
 		c := queue.CancelChange{Ref: p.ref()}
 		return c, "Cancel", []any{c.Ref}
 	case kind == 30:
 		c := queue.RunNowChange{Ref: p.ref()}
-		return c, "RunNow", []any{c.Ref}
+		return c, "Update", []any{c}
 	case kind < 7:
 		c := queue.EnqueueChange{Queue: name, Message: p.message()}
 		return c, "Enqueue", []any{name, c.Message}
@@ -52,7 +52,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		return queue.AckChange{Receipt: r}, "Ack", []any{r}
 	case kind < 17:
 		c := queue.AckChange{Receipt: r, Result: p.value()}
-		return c, "AckWithResult", []any{r, c.Result}
+		return c, "Update", []any{c}
 	case kind < 18:
 		o := queue.ReleaseOptions{Delay: p.delay(), Unhandled: p.IntN(3) == 0}
 		return queue.ReleaseChange{Receipt: r, Options: o}, "Release", []any{r, o}

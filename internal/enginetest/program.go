@@ -161,7 +161,7 @@ func (p *program) wideFlow() {
 		child.Message.ID = fmt.Sprint("c", i)
 		f.Children = append(f.Children, child)
 	}
-	p.call("EnqueueFlow", f)
+	p.call("Update", f)
 }
 
 func (p *program) remove(name string) {

@@ -60,8 +60,11 @@ func (t *transcript) record(ctx context.Context, s queue.Store, method string, a
 		result = slices.DeleteFunc(health.Findings, func(f queue.Finding) bool { return slices.Contains(engineFindings, f.Code) })
 	}
 	t.lines = append(t.lines, method+t.format(args)+" = "+t.format(result)+t.formatError(err))
-	if flow, _ := result.([]queue.Enqueued); method == "EnqueueFlow" && err == nil {
-		t.parents = append(t.parents, flow[0].Ref())
+	applied, _ := result.([]queue.Applied)
+	for _, a := range applied {
+		if len(a.Flow) > 0 {
+			t.parents = append(t.parents, a.Flow[0].Ref())
+		}
 	}
 	if name, _ := result.(string); method == "Fail" && name != "" {
 		t.failedNames = append(t.failedNames, name)

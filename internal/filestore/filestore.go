@@ -7,6 +7,7 @@ import (
 	"context"
 	"os"
 
+	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -17,10 +18,8 @@ const DefaultMinFreeBytes = 8 << 20
 type Store interface {
 	queue.Store
 
-	// Public returns the *Store of package v2.
-	Public() queue.Store
-
-	// Recover is documented in package v2.
+	// Dir and Recover are documented in package v2.
+	Dir() string
 	Recover(ctx context.Context) (Recovery, error)
 
 	// Inspect is like Status, but also reports the owner of an unfinished commit.
@@ -80,33 +79,21 @@ type Store interface {
 	Imports(ctx context.Context) ([]ImportInfo, error)
 }
 
-// A Link is embedded in v2's Store, to which it adds no exported name. It lets
-// [Of] and [As] find the store's maintenance methods.
-type Link struct{ store Store }
-
-// NewLink returns a link to s.
-func NewLink(s Store) Link { return Link{s} }
-
-func (l Link) fileStore() Store { return l.store }
-
-type linked interface{ fileStore() Store }
+// An Engine is v2's *Store, which this package cannot import.
+type Engine interface{ Maintenance() Store }
 
 // Of returns the maintenance methods of v2's *Store.
-func Of(s linked) Store { return s.fileStore() }
+func Of(s Engine) Store { return s.Maintenance() }
 
-// As is like Of for a store of any engine, and reports whether it is a file
-// store.
+// As is like Of for a store of any engine, which may be wrapped. It reports
+// whether that is a file store.
 func As(s queue.Store) (Store, bool) {
-	switch s := s.(type) {
-	case Store:
-		return s, true
-	case linked:
-		return s.fileStore(), true
+	if file, ok := s.(Store); ok {
+		return file, true
 	}
-	return nil, false
+	engine, ok := validate.Unwrap[Engine](s)
+	if !ok {
+		return nil, false
+	}
+	return engine.Maintenance(), true
 }
-
-// VerifyDir opens the store in dir read-only and verifies it. If the store is too
-// corrupt to open, the report has that as its only fault. Package v2 sets it.
-// options is its *Options, which this package cannot name, or nil.
-var VerifyDir func(ctx context.Context, dir string, options any, v VerifyOptions) (Report, error)

@@ -12,7 +12,7 @@ import (
 const resolveTimeout = 30 * time.Second
 
 // Resolve determines the outcome of an uncertain commit, even if ctx has ended. If
-// it committed, Resolve returns the UncertainError, which holds the call's results,
+// it committed, Resolve returns the UncertainError, which holds the call's result,
 // and the call's refusal, if any. If it did not commit or is still uncertain,
 // Resolve returns only an error. Any other err, including nil, is returned unchanged.
 func Resolve(ctx context.Context, s queue.Store, err error) (*queue.UncertainError, error) {
@@ -32,22 +32,35 @@ func Resolve(ctx context.Context, s queue.Store, err error) (*queue.UncertainErr
 	return u, u.Refused
 }
 
+// Result takes what a method of s returned, and returns it with an uncertain
+// commit resolved as by Resolve.
+func Result[T any](ctx context.Context, s queue.Store, result T, err error) (T, error) {
+	u, err := Resolve(ctx, s, err)
+	if u == nil || err != nil {
+		return result, err
+	}
+	result, ok := u.Result.(T)
+	if !ok {
+		return result, errNoResult
+	}
+	return result, nil
+}
+
+var errNoResult = errors.New("the change was committed, but its result is unknown")
+
 // Apply commits the changes, resolves an uncertain commit, and returns the result
 // of the first.
 func Apply(ctx context.Context, s queue.Store, changes ...queue.Change) (queue.Applied, error) {
 	applied, err := s.Update(ctx, changes...)
-	u, err := Resolve(ctx, s, err)
+	applied, err = Result(ctx, s, applied, err)
 	if refused, ok := errors.AsType[*queue.UpdateError](err); ok {
 		err = refused.Err
 	}
 	if err != nil {
 		return queue.Applied{}, err
 	}
-	if u != nil {
-		applied = u.Applied
-	}
 	if len(applied) == 0 {
-		return queue.Applied{}, errors.New("the change was committed, but its result is unknown")
+		return queue.Applied{}, errNoResult
 	}
 	return applied[0], nil
 }

@@ -25,7 +25,7 @@ const (
 	ExceedRate StoreFault = "rate limit exceeded"
 	// RestartSchedule makes SetPeriodic move the next tick of an unchanged timing.
 	RestartSchedule StoreFault = "schedule restarted"
-	// DropResult makes AckWithResult store no result.
+	// DropResult makes an ack store no result.
 	DropResult StoreFault = "result dropped"
 )
 
@@ -46,6 +46,11 @@ func (s featureStore) Update(ctx context.Context, changes ...queue.Change) ([]qu
 		if c, ok := changes[0].(queue.ReprocessChange); ok {
 			c.Options.WithoutChildren = true
 			changes = []queue.Change{c}
+		}
+	}
+	if len(changes) == 1 && s.fault == DropResult {
+		if c, ok := changes[0].(queue.AckChange); ok {
+			changes = []queue.Change{queue.AckChange{Receipt: c.Receipt}}
 		}
 	}
 	return s.Store.Update(ctx, changes...)
@@ -77,13 +82,6 @@ func (s featureStore) SetPeriodic(ctx context.Context, p queue.Periodic) (time.T
 		_ = s.DeletePeriodic(ctx, p.Queue, p.Name) // it may not exist
 	}
 	return s.Store.SetPeriodic(ctx, p)
-}
-
-func (s featureStore) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
-	if s.fault == DropResult {
-		result = nil
-	}
-	return s.Store.AckWithResult(ctx, r, result)
 }
 
 func (s featureStore) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {

@@ -27,7 +27,7 @@ func (s *fixture) cancel(r queue.Ref, wantRunning bool) {
 
 func (s *fixture) runNow(name, id string) {
 	s.Helper()
-	s.must(s.Store.RunNow(s.ctx, ref(name, id)))
+	s.must(errOf(s.Store.Update(s.ctx, queue.RunNowChange{Ref: ref(name, id)})))
 }
 
 // parkCancelled starts a WaitCancelled that must block and then return only want.
@@ -120,7 +120,7 @@ func cancelRace(s *fixture) {
 
 func runNowWakes(s *fixture) {
 	a := s.put(mail, "a", s.after(time.Hour)).Ref()
-	again := func() error { return s.Store.RunNow(s.ctx, a) }
+	again := func() error { return errOf(s.Store.Update(s.ctx, queue.RunNowChange{Ref: a})) }
 	s.parkDue(mail).returns(func() { s.runNow(mail, "a") })
 	s.refuses(nil, again)
 	r := s.running()

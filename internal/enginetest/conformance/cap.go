@@ -42,7 +42,7 @@ func capAtomic(s *fixture) {
 	s.batchRefused([]queue.Message{a, b}, map[int]error{1: queue.ErrQueueFull})
 	s.refusedAt(1, queue.ErrQueueFull, queue.EnqueueChange{Queue: mail, Message: a}, queue.EnqueueChange{Queue: mail, Message: b})
 	s.refuses(queue.ErrQueueFull, func() error {
-		return errOf(s.Store.EnqueueFlow(s.ctx, node(desk, "root", node(mail, "a"), node(mail, "b"))))
+		return errOf(s.Store.Update(s.ctx, node(desk, "root", node(mail, "a"), node(mail, "b"))))
 	})
 }
 

@@ -74,7 +74,7 @@ func clockDelay(s *fixture) {
 		}
 	}
 
-	// RunNow stores the present time, and a change to the slot compares it again.
+	// A RunNowChange stores the present time, and a change to the slot compares it again.
 	s.put(mail, "a")
 	s.release(s.running(), 2*year)
 	s.whileAhead(year, func() { s.runNow(mail, "a") })

@@ -61,8 +61,6 @@ func (s *fixture) calls() []call {
 			return errOf(s.Store.Wait(ctx, queue.WaitOptions{Queues: []string{"x"}}))
 		}},
 		{"WaitDue", func(ctx context.Context) error { return s.Store.WaitDue(ctx, mail) }},
-		{"EnqueueFlow", func(ctx context.Context) error { return errOf(s.Store.EnqueueFlow(ctx, node(desk, "p"))) }},
-		{"AckWithResult", func(ctx context.Context) error { return s.Store.AckWithResult(ctx, r, []byte("1")) }},
 		{"Outcome", func(ctx context.Context) error { return errOf(s.Store.Outcome(ctx, r.Ref())) }},
 		{"WaitOutcome", func(ctx context.Context) error { return errOf(s.Store.WaitOutcome(ctx, r.Ref())) }},
 		{"Children", func(ctx context.Context) error { return errOf(s.Store.Children(ctx, r.Ref())) }},
@@ -73,7 +71,6 @@ func (s *fixture) calls() []call {
 		{"FirePeriodic", func(ctx context.Context) error { return errOf(s.Store.FirePeriodic(ctx)) }},
 		{"WaitCancelled", func(ctx context.Context) error { return errOf(s.Store.WaitCancelled(ctx, altered(r, future))) }},
 		{"Cancel", func(ctx context.Context) error { return errOf(s.Store.Cancel(ctx, r.Ref())) }},
-		{"RunNow", func(ctx context.Context) error { return s.Store.RunNow(ctx, r.Ref()) }},
 		{"Configure", func(ctx context.Context) error {
 			return s.Store.Configure(ctx, mail, queue.ConfigureOptions{Concurrency: new(1)})
 		}},

@@ -124,8 +124,6 @@ func fieldsInvalid(s *fixture) {
 				v.Name = "job" + v.Name
 				v.Message.Payload = digits(1)
 				_, err = s.Store.SetPeriodic(s.ctx, v)
-			case queue.Flow:
-				_, err = s.Store.EnqueueFlow(s.ctx, v)
 			case queue.Change:
 				_, err = s.Store.Update(s.ctx, v)
 			}

@@ -127,11 +127,10 @@ func finishedFiltered(s *fixture) {
 // retainedFlow enqueues a parent that is retained and two children that are not.
 func (s *fixture) retainedFlow() queue.Ref {
 	s.Helper()
-	es, err := s.Store.EnqueueFlow(s.ctx, queue.Flow{
+	es := s.flow(queue.Flow{
 		Queue: desk, Message: message("p", retain(minute)),
 		Children: []queue.Flow{{Queue: mail, Message: message("a")}, {Queue: mail, Message: message("b", retain(minute))}},
 	})
-	s.must(err)
 	return es[0].Ref()
 }
 
@@ -161,7 +160,7 @@ func finishedCancelledFlow(s *fixture) {
 	parent := s.retainedFlow()
 	r := s.take(mail, "a").Receipt
 	s.must(errOf(s.Store.Cancel(s.ctx, parent)))
-	s.must(s.Store.AckWithResult(s.ctx, r, []byte("1")))
+	s.must(errOf(s.Store.Update(s.ctx, queue.AckChange{Receipt: r, Result: []byte("1")})))
 	s.wantRetainedChildren(parent, "completed 1 cancelled")
 }
 

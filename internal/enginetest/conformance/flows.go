@@ -60,9 +60,9 @@ func leaves(name string, n int) []queue.Flow {
 
 func (s *fixture) flow(f queue.Flow) []queue.Enqueued {
 	s.Helper()
-	es, err := s.Store.EnqueueFlow(s.ctx, f)
+	applied, err := s.Store.Update(s.ctx, f)
 	s.must(err)
-	return es
+	return applied[0].Flow
 }
 
 func (s *fixture) children(parent queue.Ref, want int) []queue.Outcome {
@@ -257,7 +257,7 @@ func flowFailedRepeat(s *fixture) {
 			s.fail(s.running(), "no")
 			s.complete(mail, "b", "")
 
-			err := s.refuses(queue.ErrFlowFailed, func() error { return errOf(s.Store.EnqueueFlow(s.ctx, f)) })
+			err := s.refuses(queue.ErrFlowFailed, func() error { return errOf(s.Store.Update(s.ctx, f)) })
 			got, _ := errors.AsType[*queue.FailedFlowError](err)
 			equal(s, "error", *got, queue.FailedFlowError{Root: root, FailedName: root.ID, Namespace: "space"})
 			equal(s, "duplicate", errors.Is(err, queue.ErrDuplicate), false)
@@ -273,7 +273,7 @@ func flowFailedRepeat(s *fixture) {
 
 func flowFailedBehind(s *fixture) {
 	f := with(node(desk, "p", node(mail, "a"), node(mail, "b")), ifExists(queue.Keep))
-	repeat := func() error { return errOf(s.Store.EnqueueFlow(s.ctx, f)) }
+	repeat := func() error { return errOf(s.Store.Update(s.ctx, f)) }
 	s.put(desk, "p")
 	older := s.take(desk, "p").Receipt
 	s.cancel(older.Ref(), true)

@@ -25,7 +25,7 @@ func retain(d time.Duration) messageOption { return func(m *queue.Message) { m.R
 // complete claims the next message, which must be id, and acks it.
 func (s *fixture) complete(name, id, result string) {
 	s.Helper()
-	s.must(s.Store.AckWithResult(s.ctx, s.take(name, id).Receipt, []byte(result)))
+	s.must(errOf(s.Store.Update(s.ctx, queue.AckChange{Receipt: s.take(name, id).Receipt, Result: []byte(result)})))
 }
 
 func (s *fixture) outcome(r queue.Ref) queue.Outcome {

@@ -202,7 +202,7 @@ func periodicLastRun(s *fixture) {
 
 	id = s.runPeriodic(false).ID
 	at = s.Now()
-	s.must(s.Store.AckWithResult(s.ctx, s.take(mail, id).Receipt, []byte("1")))
+	s.must(errOf(s.Store.Update(s.ctx, queue.AckChange{Receipt: s.take(mail, id).Receipt, Result: []byte("1")})))
 	last(id, queue.Completed, "")
 	s.Advance(2 * minute)
 	last(id, queue.Unknown, "")

@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"example.com/holdfast/queue"
@@ -16,7 +17,7 @@ func single(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (out q
 		if st.Version == 0 {
 			err = s.Ack(ctx, r)
 		} else {
-			err = s.AckWithResult(ctx, r, []byte(ackResult(st)))
+			return updateOne(ctx, s, st)
 		}
 	case Release:
 		err = s.Release(ctx, r, releaseOptions(st))
@@ -24,14 +25,28 @@ func single(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (out q
 		out.Returned, err = s.Retry(ctx, r, retryOptions(st))
 	case Extend:
 		out.Deadline, err = s.Extend(ctx, r, leaseOf(st))
-	case EnqueueFlow:
-		out.Flow, err = s.EnqueueFlow(ctx, flowOf(st))
 	case Cancel:
 		out.Cancelling, err = s.Cancel(ctx, refOf(st))
-	case RunNow:
-		err = s.RunNow(ctx, refOf(st))
+	case EnqueueFlow, RunNow:
+		return updateOne(ctx, s, st)
 	}
 	return out, err
+}
+
+// updateOne performs a step that has no method, as an Update of one change.
+func updateOne(ctx context.Context, s queue.Store, st Step) (queue.Applied, error) {
+	c, err := change(st)
+	if err != nil {
+		return queue.Applied{}, err
+	}
+	applied, err := s.Update(ctx, c)
+	if refused, ok := errors.AsType[*queue.UpdateError](err); ok {
+		err = refused.Err
+	}
+	if err != nil {
+		return queue.Applied{}, err
+	}
+	return applied[0], nil
 }
 
 func claimOptions(st Step) queue.ClaimOptions {

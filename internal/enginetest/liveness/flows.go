@@ -8,7 +8,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// tree returns j and its descendants in the order of EnqueueFlow's result.
+// tree returns j and its descendants in the order of Applied.Flow.
 func (j *job) tree() []*job {
 	list := []*job{j}
 	for _, child := range j.children {
@@ -83,8 +83,11 @@ func (p *producer) offerFlow(root *job) bool {
 	root.message.IfExists = queue.Keep
 	flow := root.flow()
 	var results []queue.Enqueued
-	err := p.call(func(ctx context.Context, store queue.Store) (err error) {
-		results, err = store.EnqueueFlow(ctx, flow)
+	err := p.call(func(ctx context.Context, store queue.Store) error {
+		applied, err := store.Update(ctx, flow)
+		if err == nil {
+			results = applied[0].Flow
+		}
 		return err
 	})
 	if failed, ok := errors.AsType[*queue.FailedFlowError](err); ok {

@@ -139,6 +139,12 @@ func (m mutant) Update(ctx context.Context, changes ...queue.Change) ([]queue.Ap
 			changes = []queue.Change{c}
 		}
 	}
+	if len(changes) == 1 && m.bug == repeatsFlows {
+		if f, ok := changes[0].(queue.Flow); ok {
+			f.Message.Unique = ""
+			changes = []queue.Change{f}
+		}
+	}
 	if m.bug == refusesLargeFollowUps && payloadBytes(changes) > maxCallBytes/2 {
 		return nil, queue.ErrInvalid
 	}
@@ -206,13 +212,6 @@ func (m mutant) Enqueue(ctx context.Context, name string, in queue.Message) (que
 		_, _ = m.Store.Cancel(ctx, e.Ref())
 	}
 	return e, err
-}
-
-func (m mutant) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
-	if m.bug == repeatsFlows {
-		f.Message.Unique = ""
-	}
-	return m.Store.EnqueueFlow(ctx, f)
 }
 
 func (m mutant) WaitGarbage(ctx context.Context) error {

@@ -11,10 +11,17 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
+// forThisModule lists the exported names that serve other packages of this
+// module, and may therefore use its internal types.
+var forThisModule = []string{"Store.Transfer", "Store.Maintenance", "VerifyDir"}
+
 func TestGoDocShowsTheWholeAPI(t *testing.T) {
 	for _, p := range publicPackages(t) {
 		for _, problem := range hiddenFromGoDoc(p.Types) {
-			t.Errorf("%s: %s", p.PkgPath, problem)
+			name, _, _ := strings.Cut(problem, " ")
+			if !slices.Contains(forThisModule, name) {
+				t.Errorf("%s: %s", p.PkgPath, problem)
+			}
 		}
 	}
 }

@@ -132,7 +132,7 @@ func MustBeRefused(t *testing.T, dir string, want error, names string) {
 			WantError(t, way.name, err, want, names)
 		}
 	}
-	report, err := filestore.VerifyDir(ctx, dir, o, filestore.VerifyOptions{})
+	report, err := holdfast.VerifyDir(ctx, dir, o, filestore.VerifyOptions{})
 	switch {
 	case want != queue.ErrCorrupt:
 		WantError(t, "VerifyDir", err, want, names)

@@ -104,7 +104,7 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 			_, err = reader.Status(ctx, queue.StatusOptions{})
 			return errors.Join(err, reader.Close())
 		}},
-		{"verify from outside", func() error { _, err := filestore.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{}); return err }},
+		{"verify from outside", func() error { _, err := holdfast.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{}); return err }},
 		{"close again", func() error { return s.Close() }},
 	}
 	for _, step := range slices.Concat(first, leaseSteps(ctx, s, dir), last) {

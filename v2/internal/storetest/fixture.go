@@ -37,7 +37,7 @@ var (
 
 // WithFlow leaves the child a of a flow processing, and b pending.
 func WithFlow(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
-	Must(t, Second(s.EnqueueFlow(t.Context(), FlowTo("mail"))))
+	Must(t, Second(s.Update(t.Context(), FlowTo("mail"))))
 	MustClaim(t, s, "mail", queue.ClaimOptions{WithoutHolder: true})
 }
 

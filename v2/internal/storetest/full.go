@@ -78,7 +78,7 @@ func NewFullStore(t *testing.T, o holdfast.Options) *FullStore {
 func (f *FullStore) check(t *testing.T) {
 	t.Helper()
 	verify := func(d *simfs.Disk) filestore.Report {
-		r, err := filestore.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), filestore.VerifyOptions{})
+		r, err := holdfast.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), filestore.VerifyOptions{})
 		if err != nil || !r.OK {
 			t.Errorf("verify: %+v, %v\n%s", r, err, d.Describe())
 		}

@@ -56,7 +56,7 @@ func NewFast(t *testing.T, o *holdfast.Options) *holdfast.Store {
 	d, s := SimStore(t, o)
 	t.Cleanup(func() {
 		Must(t, s.Close())
-		r, err := filestore.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), filestore.VerifyOptions{})
+		r, err := holdfast.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), filestore.VerifyOptions{})
 		if err != nil || !r.OK || !r.Confirmed {
 			t.Errorf("verify: %+v, %v", r, err)
 		}

@@ -56,7 +56,7 @@ func OwnHolders(o **holdfast.Options) *liveness.Registry {
 // MustVerify fails the test if the store has a fault or needs recovery.
 func MustVerify(t testing.TB, dir string) {
 	t.Helper()
-	r, err := filestore.VerifyDir(context.Background(), dir, nil, filestore.VerifyOptions{})
+	r, err := holdfast.VerifyDir(context.Background(), dir, nil, filestore.VerifyOptions{})
 	Must(t, err)
 	if !r.OK || !r.Confirmed {
 		t.Fatalf("verify: %+v", r)

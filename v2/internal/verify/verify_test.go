@@ -77,7 +77,7 @@ func (f *fixture) wantFaults(want ...string) filestore.Report {
 	f.Helper()
 	before := disktest.Files(f, f.store.Dir())
 	var last int64
-	r, err := filestore.VerifyDir(f.Context(), f.store.Dir(), nil, filestore.VerifyOptions{Workers: 3, Progress: func(done, total int64) {
+	r, err := holdfast.VerifyDir(f.Context(), f.store.Dir(), nil, filestore.VerifyOptions{Workers: 3, Progress: func(done, total int64) {
 		if done <= last || done > total {
 			f.Errorf("progress went from %d to %d of %d", last, done, total)
 		}

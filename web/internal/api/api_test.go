@@ -187,7 +187,7 @@ func TestDeadWriterErrorNamesTheCommand(t *testing.T) {
 // the error includes the tentative results.
 func TestUncertain(t *testing.T) {
 	s := newFixture(t)
-	open := &queue.UncertainError{Revision: 7, Enqueued: []queue.Enqueued{{Queue: "mail", ID: "a", Generation: "g", Revision: 7}}, Err: syscall.EIO}
+	open := &queue.UncertainError{Revision: 7, Result: queue.Enqueued{Queue: "mail", ID: "a", Generation: "g", Revision: 7}, Err: syscall.EIO}
 	s.store.refuse = open
 	const body = `{"queue":"mail","id":"a","payload":1}`
 
@@ -205,7 +205,7 @@ func TestUncertain(t *testing.T) {
 	if l := refused(t, status, text, 503, "uncertain"); !l.Uncertain || l.Revision != 7 || len(l.Enqueued) != 1 || l.Enqueued[0].Generation != "g" {
 		t.Errorf("unresolved: %+v", l)
 	}
-	open.Enqueued, open.Deliveries = nil, []queue.Delivery{{Receipt: queue.Receipt{Store: "s", Queue: "mail", ID: "a", Generation: "g", Attempt: 1}}}
+	open.Result = queue.Claimed{Deliveries: []queue.Delivery{{Receipt: queue.Receipt{Store: "s", Queue: "mail", ID: "a", Generation: "g", Attempt: 1}}}}
 	status, text = s.post("/v1/claim", `{"queue":"mail","lease_ms":1}`)
 	if refused(t, status, text, 503, "uncertain"); strings.Contains(text, "s:mail:a:g:1") {
 		t.Errorf("the response exposes an unconfirmed receipt: %s", text)

@@ -5,10 +5,10 @@ package api
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -142,12 +142,9 @@ func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions
 	// A reap also maintains other queues, whose errors must not stop this one.
 	reapErr := s.reapQueue(ctx, name)
 	c, err := s.Store.Claim(ctx, name, o)
-	u, err := s.resolve(ctx, err)
+	c, err = ops.Result(ctx, s.Store, c, err)
 	if err != nil {
 		return claimedLine{}, err
-	}
-	if u != nil {
-		c = queue.Claimed{Deliveries: u.Deliveries, Damaged: u.Damaged}
 	}
 	if reapErr != nil && len(c.Deliveries)+len(c.Damaged) == 0 {
 		return claimedLine{}, reapErr
@@ -188,16 +185,9 @@ func load(ctx context.Context, s *Server, in loadIn) (deliveryLine, error) {
 		return deliveryLine{}, err
 	}
 	d, err := s.Store.Load(ctx, in.Queue, in.ID, queue.LoadOptions{Lease: lease, Label: in.Label, WithoutHolder: true})
-	u, err := s.resolve(ctx, err)
-	switch {
-	case err != nil:
+	d, err = ops.Result(ctx, s.Store, d, err)
+	if err != nil {
 		return deliveryLine{}, err
-	case u != nil && len(u.Damaged) > 0:
-		return deliveryLine{}, u.Damaged[0]
-	case u != nil && len(u.Deliveries) == 0:
-		return deliveryLine{}, errors.New("the message was leased, but its receipt is unknown; load it again after the lease expires")
-	case u != nil:
-		d = u.Deliveries[0]
 	}
 	if err := s.releaseIfGone(ctx, []queue.Delivery{d}); err != nil {
 		return deliveryLine{}, err

@@ -5,6 +5,7 @@ package api
 import (
 	"context"
 
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
@@ -21,10 +22,7 @@ func enqueue(ctx context.Context, s *Server, in enqueueIn) (wire.Enqueued, error
 		return wire.Enqueued{}, err
 	}
 	done, err := s.Store.Enqueue(ctx, in.Queue, m)
-	u, err := s.resolve(ctx, err)
-	if u != nil && len(u.Enqueued) > 0 {
-		done = u.Enqueued[0]
-	}
+	done, err = ops.Result(ctx, s.Store, done, err)
 	return wire.Enqueued(done), err
 }
 
@@ -50,10 +48,7 @@ func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBat
 		}
 	}
 	done, err := s.Store.EnqueueBatch(ctx, in.Queue, ms)
-	u, err := s.resolve(ctx, err)
-	if u != nil {
-		done = u.Enqueued
-	}
+	done, err = ops.Result(ctx, s.Store, done, err)
 	return enqueueBatchOut{enqueuedLines(done)}, err
 }
 
@@ -62,10 +57,6 @@ func enqueueFlow(ctx context.Context, s *Server, in wire.Flow) (enqueueBatchOut,
 	if err != nil {
 		return enqueueBatchOut{}, err
 	}
-	done, err := s.Store.EnqueueFlow(ctx, f)
-	u, err := s.resolve(ctx, err)
-	if u != nil {
-		done = u.Enqueued
-	}
-	return enqueueBatchOut{enqueuedLines(done)}, err
+	applied, err := ops.Apply(ctx, s.Store, f)
+	return enqueueBatchOut{enqueuedLines(applied.Flow)}, err
 }

@@ -91,7 +91,7 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 	case errors.As(err, &open):
 		l.Uncertain = true
 		l.Revision = open.Revision
-		l.Enqueued = enqueuedLines(open.Enqueued)
+		l.Enqueued = enqueuedLines(enqueuedIn(open.Result))
 	case errors.As(err, &lost):
 		l.Queue = lost.Queue
 		l.ID = lost.ID
@@ -115,6 +115,21 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 		l.Namespace = flow.Namespace
 	}
 	return l, status
+}
+
+// enqueuedIn returns the messages that the result of an uncertain call would add.
+func enqueuedIn(result any) (list []queue.Enqueued) {
+	switch result := result.(type) {
+	case queue.Enqueued:
+		list = append(list, result)
+	case []queue.Enqueued:
+		list = result
+	case []queue.Applied:
+		for _, applied := range result {
+			list = append(list, applied.Flow...)
+		}
+	}
+	return list
 }
 
 // WriteError writes an error response with a code from ownCodes.

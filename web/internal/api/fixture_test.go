@@ -66,13 +66,13 @@ func (s *hookStore) Load(ctx context.Context, q, id string, o queue.LoadOptions)
 	return s.Store.Load(ctx, q, id, o)
 }
 
-func (s *hookStore) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
-	if s.acks != nil {
+func (s *hookStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	if _, ack := changes[0].(queue.AckChange); ack && s.acks != nil {
 		if err := s.acks(ctx); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return s.Store.AckWithResult(ctx, r, result)
+	return s.Store.Update(ctx, changes...)
 }
 
 func (s *hookStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {

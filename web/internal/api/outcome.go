@@ -55,15 +55,12 @@ type cancelOut struct {
 
 func cancelMessage(ctx context.Context, s *Server, in refIn) (cancelOut, error) {
 	running, err := s.Store.Cancel(ctx, queue.Ref(in))
-	u, err := s.resolve(ctx, err)
-	if u != nil && err == nil {
-		running = len(u.Applied) > 0 && u.Applied[0].Cancelling
-	}
+	running, err = ops.Result(ctx, s.Store, running, err)
 	return cancelOut{running}, err
 }
 
 func runNow(ctx context.Context, s *Server, in refIn) (nothing, error) {
-	_, err := s.resolve(ctx, s.Store.RunNow(ctx, queue.Ref(in)))
+	_, err := ops.Apply(ctx, s.Store, queue.RunNowChange{Ref: queue.Ref(in)})
 	return nothing{}, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
@@ -65,10 +66,7 @@ type deleteQueueOut struct {
 
 func deleteQueue(ctx context.Context, s *Server, in queueIn) (deleteQueueOut, error) {
 	n, err := s.Store.DeleteQueue(ctx, in.Queue)
-	u, err := s.resolve(ctx, err)
-	if u != nil {
-		n = u.Cleared
-	}
+	n, err = ops.Result(ctx, s.Store, n, err)
 	return deleteQueueOut{n}, err
 }
 
@@ -97,10 +95,7 @@ func setPeriodic(ctx context.Context, s *Server, in wire.Periodic) (wire.Periodi
 		return in, err
 	}
 	p.Next, err = s.Store.SetPeriodic(ctx, p)
-	u, err := s.resolve(ctx, err)
-	if u != nil && err == nil { // u lacks the next tick, and the call is idempotent
-		p.Next, err = s.Store.SetPeriodic(ctx, p)
-	}
+	p.Next, err = ops.Result(ctx, s.Store, p.Next, err)
 	return wire.PeriodicOf(p), err
 }
 
@@ -111,10 +106,7 @@ type periodicNameIn struct {
 
 func runPeriodic(ctx context.Context, s *Server, in periodicNameIn) (wire.Enqueued, error) {
 	done, err := s.Store.RunPeriodic(ctx, in.Queue, in.Name)
-	u, err := s.resolve(ctx, err)
-	if u != nil && len(u.Enqueued) > 0 {
-		done = u.Enqueued[0]
-	}
+	done, err = ops.Result(ctx, s.Store, done, err)
 	return wire.Enqueued(done), err
 }
 

@@ -17,12 +17,13 @@ type receiptIn struct {
 }
 
 // settle calls do with the parsed receipt and resolves an uncertain commit.
-func (s *Server) settle(ctx context.Context, text string, do func(queue.Receipt) error) (*queue.UncertainError, error) {
+func settle[T any](ctx context.Context, s *Server, text string, do func(queue.Receipt) (T, error)) (out T, err error) {
 	r, err := queue.ParseReceipt(text)
 	if err != nil {
-		return nil, err
+		return out, err
 	}
-	return s.resolve(ctx, do(r))
+	out, err = do(r)
+	return ops.Result(ctx, s.Store, out, err)
 }
 
 // apply is like settle, for a change whose result only Update reports.
@@ -41,7 +42,7 @@ type ackIn struct {
 
 func ack(ctx context.Context, s *Server, in ackIn) (nothing, error) {
 	s.stopTiming(in.Receipt, "ack")
-	_, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) error { return s.Store.AckWithResult(ctx, r, in.Result) })
+	_, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change { return queue.AckChange{Receipt: r, Result: in.Result} })
 	return nothing{}, err
 }
 
@@ -99,17 +100,12 @@ func retry(ctx context.Context, s *Server, in retryIn) (out wire.Returned, err e
 			return out, err
 		}
 	}
-	var back queue.Returned
-	u, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) (err error) {
+	back, err := settle(ctx, s, in.Receipt, func(r queue.Receipt) (queue.Returned, error) {
 		if in.DelayMS == nil {
 			delay = ops.DefaultRetryDelay(ctx, s.Store, r)
 		}
-		back, err = s.Store.Retry(ctx, r, queue.RetryOptions{Delay: delay, MaxFailures: in.MaxFailures, Cause: in.Cause})
-		return err
+		return s.Store.Retry(ctx, r, queue.RetryOptions{Delay: delay, MaxFailures: in.MaxFailures, Cause: in.Cause})
 	})
-	if u != nil && len(u.Returned) > 0 {
-		back = u.Returned[0]
-	}
 	return wire.ReturnedOf(back), err
 }
 
@@ -141,7 +137,9 @@ type checkpointIn struct {
 }
 
 func saveCheckpoint(ctx context.Context, s *Server, in checkpointIn) (nothing, error) {
-	_, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) error { return s.Store.SaveCheckpoint(ctx, r, in.Checkpoint) })
+	_, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change {
+		return queue.CheckpointChange{Receipt: r, Checkpoint: in.Checkpoint}
+	})
 	return nothing{}, err
 }
 
@@ -158,14 +156,9 @@ type failOut struct {
 
 func fail(ctx context.Context, s *Server, in failIn) (failOut, error) {
 	s.stopTiming(in.Receipt, "fail")
-	name := ""
-	u, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) (err error) {
-		name, err = s.Store.Fail(ctx, r, queue.FailOptions{Cause: in.Cause, As: in.As})
-		return err
+	name, err := settle(ctx, s, in.Receipt, func(r queue.Receipt) (string, error) {
+		return s.Store.Fail(ctx, r, queue.FailOptions{Cause: in.Cause, As: in.As})
 	})
-	if u != nil {
-		name = u.Failed
-	}
 	return failOut{name, name == ""}, err
 }
 
@@ -190,9 +183,6 @@ func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
 		o.Receipt = &r
 	}
 	returned, err := s.Store.Reap(ctx, o)
-	u, err := s.resolve(ctx, err)
-	if u != nil {
-		returned = u.Returned
-	}
+	returned, err = ops.Result(ctx, s.Store, returned, err)
 	return reapOut{convert(returned, wire.ReturnedOf)}, err
 }

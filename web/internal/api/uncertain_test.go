@@ -24,7 +24,7 @@ type uncertainStore struct {
 }
 
 // uncertainly wraps a call's results in an UncertainError, whether or not it ran.
-func uncertainly[T any](u *uncertainStore, at string, do func() (T, error), reported func(*queue.UncertainError, T)) (out T, err error) {
+func uncertainly[T any](u *uncertainStore, at string, do func() (T, error)) (out T, err error) {
 	if u.at != at {
 		return do()
 	}
@@ -34,82 +34,63 @@ func uncertainly[T any](u *uncertainStore, at string, do func() (T, error), repo
 		if out, err = do(); err != nil {
 			return out, err
 		}
-		reported(e, out)
+		e.Result = out
 	}
 	var none T
 	return none, e
 }
 
-func noResults(*queue.UncertainError, nothing) {}
-
 func (u *uncertainStore) Enqueue(ctx context.Context, q string, m queue.Message) (queue.Enqueued, error) {
-	return uncertainly(u, "enqueue", func() (queue.Enqueued, error) { return u.Store.Enqueue(ctx, q, m) },
-		func(e *queue.UncertainError, out queue.Enqueued) { e.Enqueued = []queue.Enqueued{out} })
+	return uncertainly(u, "enqueue", func() (queue.Enqueued, error) { return u.Store.Enqueue(ctx, q, m) })
 }
 
 func (u *uncertainStore) EnqueueBatch(ctx context.Context, q string, ms []queue.Message) ([]queue.Enqueued, error) {
-	return uncertainly(u, "enqueue-batch", func() ([]queue.Enqueued, error) { return u.Store.EnqueueBatch(ctx, q, ms) },
-		func(e *queue.UncertainError, out []queue.Enqueued) { e.Enqueued = out })
+	return uncertainly(u, "enqueue-batch", func() ([]queue.Enqueued, error) { return u.Store.EnqueueBatch(ctx, q, ms) })
 }
 
 func (u *uncertainStore) Claim(ctx context.Context, q string, o queue.ClaimOptions) (queue.Claimed, error) {
-	return uncertainly(u, "claim", func() (queue.Claimed, error) { return u.Store.Claim(ctx, q, o) },
-		func(e *queue.UncertainError, out queue.Claimed) { e.Deliveries = out.Deliveries })
+	return uncertainly(u, "claim", func() (queue.Claimed, error) { return u.Store.Claim(ctx, q, o) })
 }
 
 func (u *uncertainStore) Load(ctx context.Context, q, id string, o queue.LoadOptions) (queue.Delivery, error) {
-	return uncertainly(u, "load", func() (queue.Delivery, error) { return u.Store.Load(ctx, q, id, o) },
-		func(e *queue.UncertainError, out queue.Delivery) { e.Deliveries = []queue.Delivery{out} })
-}
-
-func (u *uncertainStore) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
-	_, err := uncertainly(u, "ack", func() (nothing, error) { return nothing{}, u.Store.AckWithResult(ctx, r, result) }, noResults)
-	return err
+	return uncertainly(u, "load", func() (queue.Delivery, error) { return u.Store.Load(ctx, q, id, o) })
 }
 
 func (u *uncertainStore) Retry(ctx context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
-	return uncertainly(u, "retry", func() (queue.Returned, error) { return u.Store.Retry(ctx, r, o) },
-		func(e *queue.UncertainError, out queue.Returned) { e.Returned = []queue.Returned{out} })
+	return uncertainly(u, "retry", func() (queue.Returned, error) { return u.Store.Retry(ctx, r, o) })
 }
 
 func (u *uncertainStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
 	at := strings.ToLower(strings.TrimSuffix(reflect.TypeOf(changes[0]).Name(), "Change"))
-	return uncertainly(u, at, func() ([]queue.Applied, error) { return u.Store.Update(ctx, changes...) },
-		func(e *queue.UncertainError, out []queue.Applied) { e.Applied = out })
-}
-
-func (u *uncertainStore) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
-	return uncertainly(u, "enqueue-flow", func() ([]queue.Enqueued, error) { return u.Store.EnqueueFlow(ctx, f) },
-		func(e *queue.UncertainError, out []queue.Enqueued) { e.Enqueued = out })
+	if at == "flow" {
+		at = "enqueue-flow"
+	}
+	return uncertainly(u, at, func() ([]queue.Applied, error) { return u.Store.Update(ctx, changes...) })
 }
 
 func (u *uncertainStore) Cancel(ctx context.Context, ref queue.Ref) (bool, error) {
-	return uncertainly(u, "cancel", func() (bool, error) { return u.Store.Cancel(ctx, ref) },
-		func(e *queue.UncertainError, out bool) { e.Applied = []queue.Applied{{Cancelling: out}} })
+	return uncertainly(u, "cancel", func() (bool, error) { return u.Store.Cancel(ctx, ref) })
 }
 
 func (u *uncertainStore) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, error) {
-	return uncertainly(u, "set-periodic", func() (time.Time, error) { return u.Store.SetPeriodic(ctx, p) },
-		func(*queue.UncertainError, time.Time) {})
+	return uncertainly(u, "set-periodic", func() (time.Time, error) { return u.Store.SetPeriodic(ctx, p) })
 }
 
 func (u *uncertainStore) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
-	return uncertainly(u, "fail", func() (string, error) { return u.Store.Fail(ctx, r, o) },
-		func(e *queue.UncertainError, out string) { e.Failed = out })
+	return uncertainly(u, "fail", func() (string, error) { return u.Store.Fail(ctx, r, o) })
 }
 
 func (u *uncertainStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
-	return uncertainly(u, "reap", func() ([]queue.Returned, error) { return u.Store.Reap(ctx, o) },
-		func(e *queue.UncertainError, out []queue.Returned) { e.Returned = out })
+	return uncertainly(u, "reap", func() ([]queue.Returned, error) { return u.Store.Reap(ctx, o) })
 }
 
 func (u *uncertainStore) Pause(ctx context.Context, q string, o queue.PauseOptions) error {
-	_, err := uncertainly(u, "pause", func() (nothing, error) { return nothing{}, u.Store.Pause(ctx, q, o) }, noResults)
+	_, err := uncertainly(u, "pause", func() (nothing, error) { return nothing{}, u.Store.Pause(ctx, q, o) })
 	return err
 }
 
 func (u *uncertainStore) Resume(ctx context.Context, q string, o queue.ResumeOptions) error {
-	_, err := uncertainly(u, "resume", func() (nothing, error) { return nothing{}, u.Store.Resume(ctx, q, o) }, noResults)
+	_, err := uncertainly(u, "resume", func() (nothing, error) { return nothing{}, u.Store.Resume(ctx, q, o) })
 	return err
 }
 

@@ -89,8 +89,8 @@ func seedReports(s queue.Store) {
 		m := queue.Message{ID: id, Payload: []byte(`{"month":11}`), Retention: 24 * time.Hour}
 		return queue.Flow{Queue: "reports", Message: m, Children: children}
 	}
-	must(s.EnqueueFlow(ctx, node("monthly", node("sales", node("orders"), node("refunds")), node("costs", node("payroll")))))
+	must(s.Update(ctx, node("monthly", node("sales", node("orders"), node("refunds")), node("costs", node("payroll")))))
 	d := must(s.Load(ctx, "reports", "orders", queue.LoadOptions{}))
-	check(s.AckWithResult(ctx, d.Receipt, []byte(`{"total":9007199254740993}`)))
+	must(s.Update(ctx, queue.AckChange{Receipt: d.Receipt, Result: []byte(`{"total":9007199254740993}`)}))
 	must(s.SetPeriodic(ctx, queue.Periodic{Queue: "reports", Name: "daily-digest", Every: 24 * time.Hour, Message: node("").Message}))
 }

@@ -81,7 +81,7 @@ func testFailedParents(p *page) {
 	node := func(id string, children ...queue.Flow) queue.Flow {
 		return queue.Flow{Queue: "jobs", Message: queue.Message{ID: id, Payload: []byte("1")}, Children: children}
 	}
-	must(p.store.EnqueueFlow(ctx, node("delete", node("upload"))))
+	must(p.store.Update(ctx, node("delete", node("upload"))))
 	must(p.store.Cancel(ctx, queue.Ref{Queue: "jobs", ID: "upload"}))
 	p.visit("failures")
 	p.click("td button", "Reprocess")
@@ -97,7 +97,7 @@ func testFailedParents(p *page) {
 	p.confirm("Run without children")
 	p.wantFailed("jobs", 0)
 
-	must(p.store.EnqueueFlow(ctx, node("root", node("bad"), node("good"))))
+	must(p.store.Update(ctx, node("root", node("bad"), node("good"))))
 	d := must(p.store.Load(ctx, "jobs", "bad", queue.LoadOptions{}))
 	must(p.store.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "no"}))
 	p.visit("message?queue=jobs&id=root")

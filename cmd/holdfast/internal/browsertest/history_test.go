@@ -36,7 +36,7 @@ func seedDeliveries(s queue.Store) {
 	add(queue.Message{ID: "invoice", Kind: "invoice.paid", Group: "acme"})
 	retry(attempt("render", "sign"), "POST https://hooks.example.com/orders: HTTP 501")
 	retry(attempt(), "POST https://hooks.example.com/orders: HTTP 502")
-	check(s.AckWithResult(ctx, attempt("send"), []byte(`{"status":200}`)))
+	must(s.Update(ctx, queue.AckChange{Receipt: attempt("send"), Result: []byte(`{"status":200}`)}))
 
 	steps = nil
 	add(queue.Message{ID: "upload", Kind: "export.ready", Group: "globex"})

@@ -104,7 +104,7 @@ func (r *recorder) try(ctx context.Context, changes ...queue.Change) []queue.App
 	for u, _ := errors.AsType[*queue.UncertainError](err); u != nil && err != nil && ctx.Err() == nil; {
 		var committed bool
 		if committed, err = r.Resolve(ctx, u); committed && u.Refused == nil {
-			return u.Applied
+			return u.Result.([]queue.Applied)
 		}
 	}
 	return outcomes
@@ -119,7 +119,8 @@ func (r *recorder) Update(ctx context.Context, changes ...queue.Change) ([]queue
 func (r *recorder) Resolve(ctx context.Context, u *queue.UncertainError) (bool, error) {
 	committed, err := r.Store.Resolve(ctx, u)
 	if changes, ok := r.uncertain.Load(u); ok && committed {
-		r.record(changes.([]queue.Change), u.Applied, u.Refused)
+		applied, _ := u.Result.([]queue.Applied)
+		r.record(changes.([]queue.Change), applied, u.Refused)
 	} else if ok && err == nil {
 		r.record(changes.([]queue.Change), nil, queue.ErrUnavailable)
 	} else if err != nil {

@@ -33,7 +33,7 @@ func maintainStep(ctx context.Context, s *holdfast.Store, _ Receipts) error {
 
 func resultStep(id string) Step {
 	return func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-		return s.AckWithResult(ctx, r[id], []byte(`[42]`))
+		return storetest.Second(s.Update(ctx, queue.AckChange{Receipt: r[id], Result: []byte(`[42]`)}))
 	}
 }
 
@@ -101,7 +101,7 @@ var noteScenarios = []Scenario{
 		storetest.Inside(s).Options.Clock = anHourAgo
 		f := queue.Flow{Queue: "roots", Message: storetest.Small("root"), Children: []queue.Flow{{Queue: "mail", Message: storetest.Small("a")}}}
 		f.Children[0].Message.TTL = time.Minute
-		storetest.Must(t, storetest.Second(s.EnqueueFlow(t.Context(), f)))
+		storetest.Must(t, storetest.Second(s.Update(t.Context(), f)))
 		storetest.Must(t, s.Configure(t.Context(), "mail", queue.ConfigureOptions{MaxPending: new(1)}))
 	}, Steps: []Step{put(storetest.Small("b"))}},
 	{Name: "sweep", Index: storetest.AlwaysFlush, Cold: true, Setup: func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {

@@ -104,21 +104,24 @@ func TestSyncErrorAfterRename(t *testing.T) {
 		want func(u *queue.UncertainError) bool
 	}{
 		{history.Step{Op: "enqueue", IDs: []string{"m4"}}, func(u *queue.UncertainError) bool {
-			return len(u.Enqueued) == 1 && u.Enqueued[0].ID == "m4" && u.Enqueued[0].Generation != "" && u.Enqueued[0].Revision == u.Revision
+			e := u.Result.(queue.Enqueued)
+			return e.ID == "m4" && e.Generation != "" && e.Revision == u.Revision
 		}},
 		{history.Step{Op: "enqueue", IDs: []string{"m4", "m5"}}, func(u *queue.UncertainError) bool {
-			return len(u.Enqueued) == 2 && u.Enqueued[1].ID == "m5"
+			es := u.Result.([]queue.Enqueued)
+			return len(es) == 2 && es[1].ID == "m5"
 		}},
 		{history.Step{Op: "claim", N: 2}, func(u *queue.UncertainError) bool {
-			return len(u.Deliveries) == 2 && u.Deliveries[0].Receipt.ID == "m2" && string(u.Deliveries[1].Payload) == string(storetest.PayloadOf("m3"))
+			ds := u.Result.(queue.Claimed).Deliveries
+			return len(ds) == 2 && ds[0].Receipt.ID == "m2" && string(ds[1].Payload) == string(storetest.PayloadOf("m3"))
 		}},
 		{history.Step{Op: "load", IDs: []string{"m1"}}, func(u *queue.UncertainError) bool {
-			return len(u.Deliveries) == 1 && u.Deliveries[0].Receipt.Attempt == 2
+			return u.Result.(queue.Delivery).Receipt.Attempt == 2
 		}},
 		{history.Step{Op: "ack"}, func(u *queue.UncertainError) bool {
-			return u.Enqueued == nil && u.Deliveries == nil && u.Refused == nil
+			return u.Result == nil && u.Refused == nil
 		}},
-		{history.Step{Op: "fail"}, func(*queue.UncertainError) bool { return true }},
+		{history.Step{Op: "fail"}, func(u *queue.UncertainError) bool { return u.Result.(string) != "" }},
 		{history.Step{Op: "release"}, func(*queue.UncertainError) bool { return true }},
 	} {
 		t.Run(tt.op.Op, func(t *testing.T) {

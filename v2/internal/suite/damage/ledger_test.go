@@ -92,7 +92,7 @@ func (l *ledger) salvage(whole bool, mutate mutant) (transfer.SalvageReport, err
 	if after, _ := inspect(l.dir); after != before {
 		return report, errors.New("the source has changed")
 	}
-	if r := must(filestore.VerifyDir(ctx, to.Dir(), nil, filestore.VerifyOptions{})); !r.OK {
+	if r := must(holdfast.VerifyDir(ctx, to.Dir(), nil, filestore.VerifyOptions{})); !r.OK {
 		return report, fmt.Errorf("the new store has faults: %+v", r.Faults)
 	}
 	s := &salvaged{SalvageReport: report, store: to}

@@ -192,7 +192,7 @@ func (w *workload) enqueueFlow() *job {
 		return j, f
 	}
 	root, flow := build(0)
-	w.accept(jobs, must(w.store.EnqueueFlow(ctx, flow)))
+	w.accept(jobs, must(w.store.Update(ctx, flow))[0].Flow)
 	return root
 }
 

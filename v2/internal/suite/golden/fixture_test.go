@@ -155,8 +155,8 @@ func (f fixture) fillCounters() {
 	must(f.Clear(ctx, "bin", queue.ClearOptions{}))
 
 	check(f.Configure(ctx, "kept", queue.ConfigureOptions{Retention: new(24 * time.Hour)}))
-	check(f.AckWithResult(ctx, f.start("kept", queue.Message{ID: "twice", Unique: "done", UniqueFor: 24 * time.Hour}), []byte(`"first"`)))
-	check(f.AckWithResult(ctx, f.start("kept", queue.Message{ID: "twice"}), []byte(`"second"`)))
+	must(f.Update(ctx, queue.AckChange{Receipt: f.start("kept", queue.Message{ID: "twice", Unique: "done", UniqueFor: 24 * time.Hour}), Result: []byte(`"first"`)}))
+	must(f.Update(ctx, queue.AckChange{Receipt: f.start("kept", queue.Message{ID: "twice"}), Result: []byte(`"second"`)}))
 	must(f.Cancel(ctx, f.add("kept", queue.Message{ID: "cancelled"})))
 	f.add("kept", queue.Message{ID: "expired", TTL: time.Second})
 	f.clock.advance(2 * time.Second)
@@ -201,10 +201,10 @@ func (f fixture) fillFlows() {
 		for _, id := range children {
 			flow.Children = append(flow.Children, queue.Flow{Queue: "children", Message: queue.Message{ID: id, Payload: one}, Optional: id == "optional"})
 		}
-		must(f.EnqueueFlow(ctx, flow))
+		must(f.Update(ctx, flow))
 	}
 	flow(queue.Message{ID: "half"}, "finished", "optional")
-	check(f.AckWithResult(ctx, f.load("children", "finished"), []byte(`"early"`)))
+	must(f.Update(ctx, queue.AckChange{Receipt: f.load("children", "finished"), Result: []byte(`"early"`)}))
 	flow(queue.Message{ID: "failed", Unique: "flow", Delay: time.Minute}, "broken")
 	must(f.Fail(ctx, f.load("children", "broken"), queue.FailOptions{Cause: "bounced"}))
 	flow(queue.Message{ID: "bereft"}, "stopped")

@@ -32,7 +32,7 @@ func writeUnfinished(t *testing.T, e engine, dir string) {
 		for _, id := range children {
 			flow.Children = append(flow.Children, queue.Flow{Queue: name, Message: queue.Message{ID: id, Payload: one}})
 		}
-		must(from.EnqueueFlow(ctx, flow))
+		must(from.Update(ctx, flow))
 	}
 	for _, id := range []string{"a-older", "b-older", "c-imported"} {
 		must(from.Fail(ctx, from.start("abandoning", queue.Message{ID: id}), queue.FailOptions{}))

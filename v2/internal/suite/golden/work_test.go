@@ -74,7 +74,7 @@ func work(t *testing.T, s queue.Store, name string) (delivered []string) {
 			text += string(child.Result)
 		}
 		delivered = append(delivered, text)
-		check(s.AckWithResult(ctx, d.Receipt, []byte(`"done"`)))
+		must(s.Update(ctx, queue.AckChange{Receipt: d.Receipt, Result: []byte(`"done"`)}))
 	}
 }
 

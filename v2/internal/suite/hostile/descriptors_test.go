@@ -80,7 +80,7 @@ var descriptorCalls = []descriptorCall{
 		return closing(holdfast.OpenReadOnly(ctx, dir, nil))
 	}},
 	{"verify", 6, func(ctx context.Context, dir string, _ *holdfast.Store, _ queue.Receipt) error {
-		return second(filestore.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{}))
+		return second(holdfast.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{}))
 	}},
 	{"enqueue", 3, func(ctx context.Context, _ string, s *holdfast.Store, _ queue.Receipt) error {
 		return second(s.Enqueue(ctx, "mail", small("new")))

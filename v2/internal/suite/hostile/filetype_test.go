@@ -127,7 +127,7 @@ var fileTypeCalls = []struct {
 		return err
 	}},
 	{"verify", func(ctx context.Context, dir string, _, _ *holdfast.Store) error {
-		r, err := filestore.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{})
+		r, err := holdfast.VerifyDir(ctx, dir, nil, filestore.VerifyOptions{})
 		if err == nil && !r.OK {
 			err = fmt.Errorf("%w: %+v", errFault, r.Faults)
 		}

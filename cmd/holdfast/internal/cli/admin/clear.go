@@ -42,12 +42,9 @@ terminal, clear asks for confirmation.`,
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
 				sess.WarnMisspelled(ctx, s, args[0])
 				n, err := s.Clear(ctx, args[0], queue.ClearOptions{Leased: leased})
-				u, err := ops.Resolve(ctx, s, err)
+				n, err = ops.Result(ctx, s, n, err)
 				if err != nil {
 					return err
-				}
-				if u != nil {
-					n = u.Cleared
 				}
 				sess.RecordChange("removed", "the messages of "+args[0])
 				if sess.JSON {
@@ -90,12 +87,9 @@ does not exist is not an error.`,
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
 				sess.WarnMisspelled(ctx, s, name)
 				n, err := s.DeleteQueue(ctx, name)
-				u, err := ops.Resolve(ctx, s, err)
+				n, err = ops.Result(ctx, s, n, err)
 				if err != nil {
 					return err
-				}
-				if u != nil {
-					n = u.Cleared
 				}
 				sess.RecordChange("deleted", "queue "+name)
 				if sess.JSON {

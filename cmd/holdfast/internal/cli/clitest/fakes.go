@@ -37,7 +37,7 @@ func (f *FakeStore) EnqueueBatch(ctx context.Context, q string, ms []queue.Messa
 		if err := f.OnBatch(ms); err != nil {
 			var u *queue.UncertainError
 			if errors.As(err, &u) {
-				u.Enqueued = done
+				u.Result = done
 			}
 			return nil, err
 		}
@@ -112,7 +112,7 @@ type AckStore struct {
 func (f *AckStore) ID() string   { return "s" }
 func (f *AckStore) Close() error { return nil }
 
-func (f *AckStore) AckWithResult(ctx context.Context, r queue.Receipt, _ []byte) error {
+func (f *AckStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
 	f.mu.Lock()
 	f.flying++
 	f.total++
@@ -130,7 +130,7 @@ func (f *AckStore) AckWithResult(ctx context.Context, r queue.Receipt, _ []byte)
 		<-f.Gate
 	}
 	if f.OnAck != nil {
-		return f.OnAck(r)
+		return make([]queue.Applied, 1), f.OnAck(changes[0].(queue.AckChange).Receipt)
 	}
-	return ctx.Err()
+	return make([]queue.Applied, 1), ctx.Err()
 }

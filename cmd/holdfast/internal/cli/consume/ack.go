@@ -33,7 +33,7 @@ also available from "holdfast outcome".`,
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "acked", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				_, err := ops.Resolve(ctx, s, s.AckWithResult(ctx, r, []byte(result)))
+				_, err := ops.Apply(ctx, s, queue.AckChange{Receipt: r, Result: []byte(result)})
 				return func() { printSettled(sess, r, "acked", queue.Returned{}) }, err
 			})
 		},

@@ -52,13 +52,9 @@ fails and the exit code is 5; any printed receipts are still valid.`,
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
 				o := queue.ClaimOptions{Max: n, Lease: d, Label: label, WithoutHolder: true}
 				claimed, err := s.Claim(ctx, args[0], o)
-				u, err := ops.Resolve(ctx, s, err)
+				claimed, err = ops.Result(ctx, s, claimed, err)
 				if err != nil {
 					return err
-				}
-				if u != nil {
-					claimed.Deliveries = u.Deliveries
-					claimed.Damaged = u.Damaged
 				}
 				for _, d := range claimed.Deliveries {
 					printDelivery(sess, d, payload)

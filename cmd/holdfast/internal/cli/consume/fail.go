@@ -44,10 +44,7 @@ choose another with --as.`,
 			}
 			return eachReceipt(sess, cmd, args, "failed", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 				name, err := s.Fail(ctx, r, queue.FailOptions{Cause: cause, As: as})
-				u, err := ops.Resolve(ctx, s, err)
-				if u != nil {
-					name = u.Failed
-				}
+				name, err = ops.Result(ctx, s, name, err)
 				if errors.Is(err, queue.ErrFailedExists) {
 					free := r.ID + "~" + r.Generation
 					return nil, clierr.With(err, clierr.Details{

@@ -45,18 +45,12 @@ made with --lease none. The old receipt then stops working.`,
 				o := queue.LoadOptions{Lease: d, Label: label, WithoutHolder: true}
 				return inspect.WithID(ctx, sess, s, inspect.ForWrite, args[0], args[1], func(id string) error {
 					loaded, err := s.Load(ctx, args[0], id, o)
-					u, err := ops.Resolve(ctx, s, err)
-					if u != nil && len(u.Damaged) > 0 {
-						err = u.Damaged[0]
-					}
+					loaded, err = ops.Result(ctx, s, loaded, err)
 					if err != nil {
 						if errors.Is(err, queue.ErrDamaged) {
 							err = clierr.With(err, clierr.Details{Namespace: inspect.NamespaceOf(ctx, s, args[0])})
 						}
 						return err
-					}
-					if u != nil && len(u.Deliveries) > 0 {
-						loaded = u.Deliveries[0]
 					}
 					printDelivery(sess, loaded, payload)
 					return nil

@@ -67,12 +67,9 @@ func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions
 	return sess.WithChange(ctx, func(s session.Store) error {
 		sess.WarnMisspelled(ctx, s, o.Queues...)
 		reaped, err := s.Reap(ctx, o)
-		u, err := ops.Resolve(ctx, s, err)
+		reaped, err = ops.Result(ctx, s, reaped, err)
 		if err != nil {
 			return err
-		}
-		if u != nil {
-			reaped = u.Returned
 		}
 		for _, r := range reaped {
 			printReaped(sess, r, "")
@@ -98,10 +95,7 @@ func reapNamed(sess *session.Session, cmd *cobra.Command, given []string, o queu
 		o.Receipt = &r
 		sess.WarnMisspelled(ctx, s, o.Queues...)
 		reaped, err := s.Reap(ctx, o)
-		u, err := ops.Resolve(ctx, s, err)
-		if u != nil {
-			reaped = u.Returned
-		}
+		reaped, err = ops.Result(ctx, s, reaped, err)
 		return func() {
 			for _, returned := range reaped {
 				printReaped(sess, returned, r.String())

@@ -48,10 +48,7 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 					o.Delay = ops.DefaultRetryDelay(ctx, s, r)
 				}
 				returned, err := s.Retry(ctx, r, o)
-				u, err := ops.Resolve(ctx, s, err)
-				if u != nil && len(u.Returned) > 0 {
-					returned = u.Returned[0]
-				}
+				returned, err = ops.Result(ctx, s, returned, err)
 				return func() { printSettled(sess, r, "retried", returned) }, err
 			})
 		},

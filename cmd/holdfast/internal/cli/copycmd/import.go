@@ -17,7 +17,6 @@ import (
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
-	holdfast "example.com/holdfast/v2"
 )
 
 // options holds the command's flags.
@@ -179,11 +178,10 @@ func runImport(ctx context.Context, sess *session.Session, c *options) error {
 		with = sess.WithReadOnly
 	}
 	return with(ctx, func(s session.Store) error {
-		file, ok := s.(session.FileStore)
+		st, ok := s.(session.FileStore)
 		if !ok {
 			return fmt.Errorf("import-v1 requires the file engine: %w", errors.ErrUnsupported)
 		}
-		st := file.Public().(*holdfast.Store)
 		switch {
 		case c.abandon:
 			rep, err := migrate.Abandon(ctx, st, o)

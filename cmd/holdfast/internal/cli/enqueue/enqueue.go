@@ -142,16 +142,12 @@ func commit(ctx context.Context, s session.Store, root queue.Flow, f enqueueFlag
 		m.Retention = max(cmp.Or(m.Retention, st.Queues[root.Queue].Settings.Retention, waitRetention), rules.WaitRetention)
 	}
 	if f.flow {
-		done, err = s.EnqueueFlow(ctx, root)
-	} else {
-		done = make([]queue.Enqueued, 1)
-		done[0], err = s.Enqueue(ctx, root.Queue, root.Message)
+		applied, err := ops.Apply(ctx, s, root)
+		return applied.Flow, nameJSONField(err)
 	}
-	u, err := ops.Resolve(ctx, s, err)
-	if u != nil {
-		done = u.Enqueued
-	}
-	return done, nameJSONField(err)
+	e, err := s.Enqueue(ctx, root.Queue, root.Message)
+	e, err = ops.Result(ctx, s, e, err)
+	return []queue.Enqueued{e}, nameJSONField(err)
 }
 
 // await prints the result of e. An error that is not an outcome says that e was

@@ -169,9 +169,9 @@ func (f *stream) flush(ctx context.Context) error {
 		stop := f.sess.WatchLock(ctx)
 		done, err := f.s.EnqueueBatch(ctx, f.queue, f.chunk)
 		stop()
-		u, err := ops.Resolve(ctx, f.s, err)
-		if u != nil && err == nil {
-			done = u.Enqueued
+		uncertain := errors.Is(err, queue.ErrUncertain)
+		done, err = ops.Result(ctx, f.s, done, err)
+		if uncertain && err == nil {
 			f.sess.Note("resolved", "lines %d to %d were enqueued despite an error during the commit", f.lines[0], f.lines[len(f.lines)-1])
 		}
 		var batch *queue.BatchError

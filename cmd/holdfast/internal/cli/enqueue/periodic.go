@@ -68,8 +68,9 @@ In a cron expression, the day of month L is the last day: '0 18 L * *'.`,
 			}
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
 				sess.WarnMisspelled(cmd.Context(), s, p.Queue)
-				p.Next, err = s.SetPeriodic(cmd.Context(), p) // zero if the commit was uncertain
-				if _, err := ops.Resolve(cmd.Context(), s, err); err != nil {
+				p.Next, err = s.SetPeriodic(cmd.Context(), p)
+				p.Next, err = ops.Result(cmd.Context(), s, p.Next, err)
+				if err != nil {
 					return clierr.With(suggestString(sess, err, args, 2), clierr.Details{Queue: p.Queue})
 				}
 				sess.RecordChange("set", p.Queue+" "+p.Name)
@@ -169,12 +170,9 @@ and nothing is added.`,
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
 				sess.WarnMisspelled(cmd.Context(), s, q)
 				e, err := s.RunPeriodic(cmd.Context(), q, name)
-				u, err := ops.Resolve(cmd.Context(), s, err)
+				e, err = ops.Result(cmd.Context(), s, e, err)
 				if err != nil {
 					return explainNoPeriodic(sess, err, q, name)
-				}
-				if u != nil {
-					e = u.Enqueued[0]
 				}
 				printEnqueued(sess, e, 0)
 				return nil

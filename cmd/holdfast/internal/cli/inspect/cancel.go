@@ -33,10 +33,7 @@ fails its parent. Exits with 1 if the message has already finished.`,
 
 func cancel(ctx context.Context, s session.Store, ref queue.Ref) (string, error) {
 	running, err := s.Cancel(ctx, ref)
-	u, err := ops.Resolve(ctx, s, err)
-	if u != nil {
-		running = len(u.Applied) > 0 && u.Applied[0].Cancelling
-	}
+	running, err = ops.Result(ctx, s, running, err)
 	if running {
 		return "cancelling", err
 	}
@@ -56,7 +53,7 @@ limits.`,
 }
 
 func runNow(ctx context.Context, s session.Store, ref queue.Ref) (string, error) {
-	_, err := ops.Resolve(ctx, s, s.RunNow(ctx, ref))
+	_, err := ops.Apply(ctx, s, queue.RunNowChange{Ref: ref})
 	return "due", err
 }
 

@@ -27,9 +27,7 @@ func V2Engine() Engine {
 		Resume:       opener(holdfast.ResumeCreate),
 		Open:         opener(holdfast.Open),
 		OpenReadOnly: opener(holdfast.OpenReadOnly),
-		Verify: func(ctx context.Context, dir string, o *holdfast.Options, v filestore.VerifyOptions) (filestore.Report, error) {
-			return filestore.VerifyDir(ctx, dir, o, v)
-		},
+		Verify:       holdfast.VerifyDir,
 	}
 }
 

@@ -35,21 +35,13 @@ func (f *uncertainStore) err(u queue.UncertainError) error {
 	return &u
 }
 
-func (f *uncertainStore) AckWithResult(context.Context, queue.Receipt, []byte) error {
-	return f.err(queue.UncertainError{})
-}
-
-func (f *uncertainStore) RunNow(context.Context, queue.Ref) error {
-	return f.err(queue.UncertainError{})
-}
-
 func (f *uncertainStore) Retry(_ context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
 	back := queue.Returned{Queue: r.Queue, ID: r.ID, Attempt: 1, FailedName: "m~g"}
-	return queue.Returned{}, f.err(queue.UncertainError{Returned: []queue.Returned{back}})
+	return queue.Returned{}, f.err(queue.UncertainError{Result: back})
 }
 
 func (f *uncertainStore) Cancel(context.Context, queue.Ref) (bool, error) {
-	return false, f.err(queue.UncertainError{Applied: []queue.Applied{{Cancelling: true}}})
+	return false, f.err(queue.UncertainError{Result: true})
 }
 
 func (f *uncertainStore) Configure(context.Context, string, queue.ConfigureOptions) error {
@@ -57,7 +49,7 @@ func (f *uncertainStore) Configure(context.Context, string, queue.ConfigureOptio
 }
 
 func (f *uncertainStore) RunPeriodic(context.Context, string, string) (queue.Enqueued, error) {
-	return queue.Enqueued{}, f.err(queue.UncertainError{Enqueued: []queue.Enqueued{{Queue: "chat", ID: "m"}}})
+	return queue.Enqueued{}, f.err(queue.UncertainError{Result: queue.Enqueued{Queue: "chat", ID: "m"}})
 }
 
 func (f *uncertainStore) DeletePeriodic(context.Context, string, string) error {
@@ -65,15 +57,11 @@ func (f *uncertainStore) DeletePeriodic(context.Context, string, string) error {
 }
 
 func (f *uncertainStore) SetPeriodic(context.Context, queue.Periodic) (time.Time, error) {
-	return time.Time{}, f.err(queue.UncertainError{})
-}
-
-func (f *uncertainStore) EnqueueFlow(context.Context, queue.Flow) ([]queue.Enqueued, error) {
-	return nil, f.err(queue.UncertainError{Enqueued: []queue.Enqueued{{Queue: "chat", ID: "m"}}})
+	return time.Time{}, f.err(queue.UncertainError{Result: time.Time{}})
 }
 
 func (f *uncertainStore) Fail(_ context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
-	return "", f.err(queue.UncertainError{Failed: "kept"})
+	return "", f.err(queue.UncertainError{Result: "kept"})
 }
 
 func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
@@ -81,7 +69,7 @@ func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.R
 	if o.Receipt != nil {
 		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: queue.ReapedByOperator, Expiries: 10, FailedName: "m"}}
 	}
-	return nil, f.err(queue.UncertainError{Returned: back})
+	return nil, f.err(queue.UncertainError{Result: back})
 }
 
 func (f *uncertainStore) LookupFailed(_ context.Context, name string, o queue.FailedFilter) (queue.Entry, error) {
@@ -93,7 +81,8 @@ func (f *uncertainStore) Pause(context.Context, string, queue.PauseOptions) erro
 }
 
 func (f *uncertainStore) Update(context.Context, ...queue.Change) ([]queue.Applied, error) {
-	return nil, f.err(queue.UncertainError{Applied: []queue.Applied{{Deadline: time.Unix(4e9, 0)}}})
+	applied := queue.Applied{Deadline: time.Unix(4e9, 0), Flow: []queue.Enqueued{{Queue: "chat", ID: "m"}}}
+	return nil, f.err(queue.UncertainError{Result: []queue.Applied{applied}})
 }
 
 // A resolved commit produces the same output as a normal one.
@@ -140,7 +129,7 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 }
 
 func (f *uncertainStore) Load(_ context.Context, name, id string, _ queue.LoadOptions) (queue.Delivery, error) {
-	return queue.Delivery{}, f.err(queue.UncertainError{Damaged: []*queue.DamagedError{{Queue: name, ID: id, FailedName: id}}})
+	return queue.Delivery{}, &queue.UncertainError{Refused: &queue.DamagedError{Queue: name, ID: id, FailedName: id}, Err: syscall.EIO}
 }
 
 func TestUncertainLoadReportsDamage(t *testing.T) {

@@ -98,10 +98,7 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 // requeue reaps one claim regardless of its deadline.
 func (d action) requeue(ctx context.Context, s session.Store) (string, error) {
 	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: rules.DefaultMaxExpiries})
-	u, err := ops.Resolve(ctx, s, err)
-	if u != nil {
-		reaped = u.Returned
-	}
+	reaped, err = ops.Result(ctx, s, reaped, err)
 	notice := fmt.Sprintf("requeued %s %s", d.queue, d.entry.ID)
 	for _, r := range reaped {
 		if r.Cancelled {
