@@ -92,6 +92,10 @@ func useEveryEntryPoint(t *testing.T, wrap func(queue.Store) queue.Store) map[st
 	}
 	_, err := worker.RunUntilIdle(ctx, mail, handle, worker.Options{})
 	did["worker.RunUntilIdle"] = fmt.Sprint(handled, err)
+	pool := worker.NewPool(store.Unwrap(), worker.Options{})
+	worker.Add(pool, mail, handle, worker.Options{})
+	_, err = pool.RunUntilIdle(ctx)
+	did["a Pool on the engine"] = fmt.Sprint(err)
 	did["CollectGarbage"] = fmt.Sprint(must(store.CollectGarbage(ctx)) > 0)
 	must(mail.Enqueue(ctx, 2, queue.EnqueueOptions{}))
 

@@ -16,6 +16,8 @@ type stubStore struct {
 	left int
 }
 
+func (*stubStore) ID() string { return "stub" }
+
 func (s *stubStore) Reap(context.Context, queue.ReapOptions) ([]queue.Returned, error) {
 	return nil, nil
 }

@@ -3,7 +3,6 @@ package worker
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"time"
 
 	"example.com/holdfast/internal/rules"
@@ -33,6 +32,9 @@ type Pool struct {
 }
 
 // NewPool returns an empty pool. [Pool.Run] validates the options.
+//
+// The pool claims and settles through store. Its queues must belong to the same
+// store, but may use other wrappers around it, which the pool does not call.
 func NewPool(store queue.Store, o Options) *Pool { return &Pool{store: store, o: o} }
 
 // Add adds a queue to a pool that is not running yet. Unless a queue has a
@@ -89,7 +91,7 @@ func (p *Pool) add(s source, store queue.Store) error {
 	switch {
 	case store == nil || p.store == nil:
 		return fmt.Errorf("the store is nil: %w", queue.ErrInvalid)
-	case !same(store, p.store):
+	case store.ID() != p.store.ID():
 		return fmt.Errorf("it belongs to a different store from the pool: %w", queue.ErrInvalid)
 	case s.run == nil:
 		return fmt.Errorf("the handler is nil: %w", queue.ErrInvalid)
@@ -109,12 +111,6 @@ func (p *Pool) add(s source, store queue.Store) error {
 	}
 	p.sources = append(p.sources, s)
 	return nil
-}
-
-// same reports whether a and b are the same store. Values of an incomparable
-// type are assumed to be.
-func same(a, b queue.Store) bool {
-	return reflect.TypeOf(a) == reflect.TypeOf(b) && (!reflect.TypeOf(a).Comparable() || a == b)
 }
 
 // A source is one queue of a pool, without its type parameter.

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
 )
 
@@ -185,7 +186,7 @@ func TestPoolRefusals(t *testing.T) {
 				return pool
 			}, "handler"},
 			{"another store", func() *Pool {
-				pool := NewPool(s.store, Options{})
+				pool := NewPool(memory.New(nil), Options{})
 				Add(pool, mail, h, Options{})
 				return pool
 			}, "different store"},

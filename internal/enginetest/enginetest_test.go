@@ -110,7 +110,7 @@ func TestFeatureFaultsAreDetected(t *testing.T) {
 
 func TestProgramCoversEveryMethod(t *testing.T) {
 	p, succeeded := newProgram(t.Context(), 2), map[string]bool{}
-	for _, method := range []string{"Close", "ID", "Resolve", "CollectGarbage", "WaitGarbage"} {
+	for _, method := range []string{"Close", "ID", "Unwrap", "Resolve", "CollectGarbage", "WaitGarbage"} {
 		succeeded[method] = true // their results depend on the engine
 	}
 	p.store = memory.New(&memory.Options{Now: p.clock.Now})
