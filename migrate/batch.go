@@ -92,7 +92,7 @@ func refused(err error, files []string) error {
 	e := &ProblemsError{What: ErrUnimportable}
 	for _, x := range batch.Refused {
 		if errors.Is(x.Err, queue.ErrDuplicate) || errors.Is(x.Err, queue.ErrFailedExists) {
-			e.What = ErrTaken
+			e.What = errTaken
 		}
 		e.Problems = append(e.Problems, Problem{files[x.Index], x.Err})
 	}

@@ -67,7 +67,7 @@ func (r *migration) checkConflicts(ctx context.Context, m *marker) error {
 		problems = append(problems, Problem{e.file.File, err})
 	}
 	if problems != nil {
-		return &ProblemsError{ErrTaken, problems}
+		return &ProblemsError{errTaken, problems}
 	}
 	return nil
 }

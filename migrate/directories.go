@@ -13,11 +13,11 @@ import (
 // storeDir is the namespace directory of a v2 store; see docs/format-v2.md.
 const storeDir = ".fs-safe-queue-v2"
 
-// checkDisjoint returns ErrInStore if store is anywhere below one of dirs.
+// checkDisjoint returns errInStore if store is anywhere below one of dirs.
 func checkDisjoint(store string, dirs ...string) error {
 	for _, dir := range dirs {
 		if inside(store, dir) {
-			return &DirectoryError{Dir: dir, What: ErrInStore, Why: "the store " + store + " is inside it"}
+			return &DirectoryError{Dir: dir, What: errInStore, Why: "the store " + store + " is inside it"}
 		}
 	}
 	return nil
@@ -45,7 +45,7 @@ func inside(path, dir string) bool {
 	return err == nil && rel != "." && filepath.IsLocal(rel)
 }
 
-// checkPlaces returns ErrInStore if a directory is a v2 store, is inside one or
+// checkPlaces returns errInStore if a directory is a v2 store, is inside one or
 // directly contains one. Deleting the v1 directory must not delete a store.
 func checkPlaces(dirs ...string) error {
 	fsys := fsguard.OS()
@@ -67,7 +67,7 @@ func checkPlaces(dirs ...string) error {
 				if at == path {
 					why = "it is a store"
 				}
-				return &DirectoryError{Dir: dir, What: ErrInStore, Why: why}
+				return &DirectoryError{Dir: dir, What: errInStore, Why: why}
 			}
 			if at == filepath.Dir(at) {
 				break
@@ -83,7 +83,7 @@ func checkPlaces(dirs ...string) error {
 		}
 		for _, name := range names {
 			if _, err := fsys.Stat(filepath.Join(path, name, storeDir)); err == nil {
-				return &DirectoryError{Dir: dir, What: ErrInStore, Why: "the store " + name + " is inside it"}
+				return &DirectoryError{Dir: dir, What: errInStore, Why: "the store " + name + " is inside it"}
 			}
 		}
 	}

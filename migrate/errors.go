@@ -9,62 +9,33 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
 )
 
 // Import returns these before it starts. At most, it has removed the named
 // locks and finished interrupted v1 transitions.
 var (
-	// ErrSourceNotStopped is returned when neither Options.SourceStopped nor
-	// DryRun is set.
-	ErrSourceNotStopped = errors.New("old programs may still be using the directory; stop them, disable their restart, and confirm")
-
 	// ErrLocked is returned, in a *LocksError, when a transfer lock exists that
 	// is not in Options.RemoveLocks.
 	ErrLocked = errors.New("a transfer lock exists")
-
-	// ErrAmbiguous is returned, in a *RecordsError, when a retirement record
-	// cannot be recovered safely.
-	ErrAmbiguous = errors.New("a retirement record is ambiguous")
 
 	// ErrUnimportable is returned, in a *ProblemsError, when entries are
 	// invalid.
 	ErrUnimportable = errors.New("some entries cannot be imported")
 
-	// ErrTaken is returned, in a *ProblemsError, when entries have the IDs of
-	// messages that are already in the store.
-	ErrTaken = errors.New("the queue has messages with the same IDs")
-
 	// ErrOtherImport is returned, in a *MarkerError, when the marker names
-	// another store, queue or failed directory.
+	// another store, queue or failed directory, or gives the directory another role.
 	ErrOtherImport = errors.New("the directory belongs to another import")
 
 	// ErrClosedSource is returned, in a *MarkerError, when the directory has
 	// already been imported.
 	ErrClosedSource = errors.New("the directory was already imported")
 
-	// ErrOtherRole is returned, in a *MarkerError, when an imported failed
-	// directory is given as a queue directory, or the reverse.
-	ErrOtherRole = errors.New("an earlier import used the directory differently")
-
-	// ErrFailedTaken is returned, in a *MarkerError, when the failed directory
-	// was imported with another queue directory.
-	ErrFailedTaken = errors.New("the failed directory was imported with another queue directory")
-
-	// ErrSwapped is returned, in a *DirectoryError, when the failed directory
-	// holds files that only a queue directory has.
-	ErrSwapped = errors.New("the failed directory looks like a queue directory; --from and --failed may be swapped")
-
-	// ErrInStore is returned, in a *DirectoryError, when a v1 directory is
-	// inside a v2 store or contains one.
-	ErrInStore = errors.New("a v1 directory and a v2 store must not contain each other")
-
 	// ErrEmptySource is returned, in a *DirectoryError, when the queue directory
 	// holds no v1 files.
 	ErrEmptySource = errors.New("not a v1 queue: the directory contains no v1 files")
-
-	// ErrMarker is returned when a marker file is invalid.
-	ErrMarker = errors.New("the import marker cannot be read")
 )
 
 // These errors concern an import that has started.
@@ -81,6 +52,18 @@ var (
 	// marker is closed but the store has no record of that.
 	ErrNotClosed = errors.New("the import has not finished")
 )
+
+// These errors give a specific text to a sentinel of another package.
+var (
+	errNotStopped = rules.Subclass("old programs may still be using the directory; stop them, disable their restart, and set Options.SourceStopped", queue.ErrInvalid)
+	errSwapped    = rules.Subclass("the failed directory looks like a queue directory; --from and --failed may be swapped", queue.ErrInvalid)
+	errInStore    = rules.Subclass("a v1 directory and a v2 store must not contain each other", queue.ErrInvalid)
+	errMarker     = rules.Subclass("the import marker cannot be read", queue.ErrNeedsOperator)
+)
+
+// errTaken heads a list of problems that wrap queue.ErrDuplicate or
+// queue.ErrFailedExists.
+var errTaken = errors.New("the queue has messages with the same IDs")
 
 // LocksError lists existing transfer locks. It unwraps to ErrLocked.
 type LocksError struct{ Locks []v1.HeldLock }
@@ -116,7 +99,8 @@ func LockText(l v1.HeldLock) string {
 	return fmt.Sprintf("%s, created %v ago", s, l.Age.Round(time.Second))
 }
 
-// RecordsError lists ambiguous retirement records. It unwraps to ErrAmbiguous.
+// RecordsError lists retirement records that cannot be recovered safely. It
+// unwraps to v1.ErrPathMismatch.
 type RecordsError struct{ Records []v1.Record }
 
 func (e *RecordsError) Error() string {
@@ -124,12 +108,14 @@ func (e *RecordsError) Error() string {
 	for i, r := range e.Records {
 		texts[i] = r.File + ": " + r.Why
 	}
-	return fmt.Sprintf("%v: %s; docs/format-v1.md describes valid records", ErrAmbiguous, summarize(texts))
+	return fmt.Sprintf("a retirement record is ambiguous: %s; docs/format-v1.md describes valid records", summarize(texts))
 }
 
-func (e *RecordsError) Unwrap() error { return ErrAmbiguous }
+func (e *RecordsError) Unwrap() error { return v1.ErrPathMismatch }
 
 // ProblemsError lists files. It unwraps to What and to the error of each file.
+// If entries have the IDs of messages in the store, those errors are
+// queue.ErrDuplicate and queue.ErrFailedExists.
 type ProblemsError struct {
 	What     error
 	Problems []Problem
@@ -170,13 +156,15 @@ func summarize(texts []string) string {
 }
 
 // MarkerError describes the import that a directory belongs to. It unwraps to
-// ErrOtherImport, ErrClosedSource, ErrNotClosed, ErrOtherRole or
-// ErrFailedTaken.
+// ErrOtherImport, ErrClosedSource or ErrNotClosed.
 type MarkerError struct {
 	What                error
 	Dir                 string
 	Store, Queue, Token string
 	OtherStore          bool // Store differs from the store passed to the call
+
+	GivenAsFailed    bool // Dir is Options.Failed, not Options.From
+	ImportedAsFailed bool // the marker says that Dir is a failed directory
 
 	NotInStore bool   // the marker is closed, but the store disagrees
 	Open       bool   // if forgotten: the import is open in the store
@@ -198,12 +186,13 @@ func (e *MarkerError) Error() string {
 
 func (e *MarkerError) Unwrap() error { return e.What }
 
-// DirectoryError reports an unsuitable directory. It unwraps to ErrSwapped,
-// ErrInStore or ErrEmptySource.
+// DirectoryError reports an unsuitable directory. It unwraps to ErrEmptySource, or
+// to queue.ErrInvalid if the directory overlaps a v2 store or Swapped is set.
 type DirectoryError struct {
-	Dir  string
-	What error
-	Why  string // may be empty
+	Dir     string
+	What    error
+	Why     string // may be empty
+	Swapped bool   // the failed directory holds files that only a queue directory has
 }
 
 func (e *DirectoryError) Error() string {

@@ -22,15 +22,20 @@ func (r *migration) failedMarker() (*marker, error) {
 // import. It reports whether the directory is already marked with token.
 func (r *migration) checkFailedOwner(token string) (own bool, err error) {
 	m, err := r.failedMarker()
+	var why string
 	switch {
 	case err != nil || m == nil:
 		return false, err
 	case m.Role != roleFailed:
-		return false, m.conflict(ErrOtherRole, r.store.ID(), r.src.FailedDir(), "it is a queue directory")
+		why = "it is a queue directory"
 	case m.Token != token:
-		return false, m.conflict(ErrFailedTaken, r.store.ID(), r.src.FailedDir(), "it was imported with "+m.From+"; omit --failed")
+		why = "it was imported with " + m.From + "; omit --failed"
+	default:
+		return true, nil
 	}
-	return true, nil
+	conflict := m.conflict(ErrOtherImport, r.store.ID(), r.src.FailedDir(), why)
+	conflict.GivenAsFailed = true
+	return false, conflict
 }
 
 // markFailed marks the failed directory as part of m's import.

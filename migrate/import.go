@@ -20,7 +20,9 @@ import (
 //
 // After an error, an empty Report.Token means that no import was started.
 // Otherwise call Import again, or Abandon. Errors come from this package, from
-// v1 and from the store, for example queue.ErrFull and queue.ErrImporting.
+// v1 and from the store, for example queue.ErrFull and queue.ErrImporting. It
+// returns queue.ErrInvalid unless Options.SourceStopped or DryRun is set, and
+// queue.ErrNeedsOperator, in a *v1.Error, if a marker file is invalid.
 //
 // s is a store of the file engine, which may be wrapped. For any other, the
 // functions of this package return queue.ErrInvalid.
@@ -31,7 +33,7 @@ func Import(ctx context.Context, s queue.Store, o Options) (Report, error) {
 	}
 	rep := Report{Store: store.ID(), Queue: o.Queue, DryRun: o.DryRun}
 	if !o.SourceStopped && !o.DryRun {
-		return rep, ErrSourceNotStopped
+		return rep, errNotStopped
 	}
 	if err := rules.CheckQueue(o.Queue); err != nil {
 		return rep, err

@@ -87,9 +87,9 @@ func TestRefusals(t *testing.T) {
 		words []string
 		fix   func(s *fixture, o *Options) // nil if there is no fix
 	}{
-		{"not confirmed", func(s *fixture, o *Options) { o.SourceStopped = false }, ErrSourceNotStopped, []string{"stop them"},
+		{"not confirmed", func(s *fixture, o *Options) { o.SourceStopped = false }, errNotStopped, []string{"stop them"},
 			func(s *fixture, o *Options) { o.SourceStopped = true }},
-		{"invalid queue name", func(s *fixture, o *Options) { o.Queue = "a/ack" }, queue.ErrInvalidName, nil,
+		{"invalid queue name", func(s *fixture, o *Options) { o.Queue = "a/ack" }, queue.ErrInvalid, nil,
 			func(s *fixture, o *Options) { o.Queue = "mail" }},
 		{"no directory", func(s *fixture, o *Options) { o.From += "x" }, v1.ErrNoDirectory, nil,
 			func(s *fixture, o *Options) { o.From = s.from }},
@@ -103,14 +103,14 @@ func TestRefusals(t *testing.T) {
 		{"a record with two files", func(s *fixture, o *Options) {
 			write(s, ".fs-safe-retirements/d.json/entry", "1")
 			write(s, ".fs-safe-retirements/d.json/other", "1")
-		}, ErrAmbiguous, []string{"d.json", "docs/format-v1.md"},
+		}, v1.ErrPathMismatch, []string{"d.json", "docs/format-v1.md"},
 			func(s *fixture, o *Options) {
 				must(s.t, os.Remove(filepath.Join(s.from, ".fs-safe-retirements/d.json/other")))
 				s.want["pending/d"] = "1"
 			}},
-		{"a record without a claim", func(s *fixture, o *Options) { write(s, ".fs-safe-retirements/lone.json/entry", "1") }, ErrAmbiguous,
+		{"a record without a claim", func(s *fixture, o *Options) { write(s, ".fs-safe-retirements/lone.json/entry", "1") }, v1.ErrPathMismatch,
 			[]string{"lone.json", "no matching claim"}, nil},
-		{"a record that is a file", func(s *fixture, o *Options) { write(s, ".fs-safe-retirements/a.json", "1") }, ErrAmbiguous,
+		{"a record that is a file", func(s *fixture, o *Options) { write(s, ".fs-safe-retirements/a.json", "1") }, v1.ErrPathMismatch,
 			[]string{"not a directory"}, nil},
 		{"several entries that v2 rejects", func(s *fixture, o *Options) {
 			write(s, "dot..json", "1")
@@ -139,7 +139,7 @@ func TestRefusals(t *testing.T) {
 			s.want["failed/d"] = s.want["claimed/d"]
 			delete(s.want, "claimed/d")
 		}},
-		{"an unreadable marker", func(s *fixture, o *Options) { write(s, ".holdfast-import", `{"protocol":"other"}`) }, ErrMarker,
+		{"an unreadable marker", func(s *fixture, o *Options) { write(s, ".holdfast-import", `{"protocol":"other"}`) }, errMarker,
 			[]string{".holdfast-import"}, nil},
 	} {
 		t.Run(try.name, func(t *testing.T) {
@@ -225,7 +225,7 @@ func TestDuplicateIDs(t *testing.T) {
 	before := s.tree()
 	_, err := Import(ctx, st, s.options())
 	var list *ProblemsError
-	if !errors.Is(err, ErrTaken) || !errors.As(err, &list) || len(list.Problems) != 2 ||
+	if !errors.Is(err, errTaken) || !errors.As(err, &list) || len(list.Problems) != 2 ||
 		!errors.Is(list.Problems[0].Err, queue.ErrDuplicate) || !errors.Is(list.Problems[1].Err, queue.ErrFailedExists) {
 		t.Fatalf("got %v", err)
 	}

@@ -87,7 +87,7 @@ func (m *marker) encode() []byte {
 func readMarker(src *v1.Source) (*marker, error) {
 	m, err := markerIn(src.Dir(), src, src.Marker)
 	if m != nil && m.Role == roleFailed {
-		return nil, m.conflict(ErrOtherRole, m.Store, src.Dir(), "it is the failed directory of "+m.From)
+		return nil, m.conflict(ErrOtherImport, m.Store, src.Dir(), "it is the failed directory of "+m.From)
 	}
 	return m, err
 }
@@ -101,7 +101,7 @@ func markerIn(dir string, src *v1.Source, read func() ([]byte, bool, error)) (*m
 	}
 	m, err := decodeMarker(text, src)
 	if err != nil {
-		return nil, fmt.Errorf("%s/%s: %w: %w", dir, v1.MarkerFile, ErrMarker, err)
+		return nil, &v1.Error{File: dir + "/" + v1.MarkerFile, What: errMarker, Err: err}
 	}
 	return m, nil
 }
@@ -160,8 +160,11 @@ func (e *entry) decode(m *marker, src *v1.Source) error {
 func (m *marker) token() (filestore.ImportToken, error) { return filestore.ParseImportToken(m.Token) }
 
 // conflict returns a *MarkerError that describes m.
-func (m *marker) conflict(what error, store, dir, why string) error {
-	return &MarkerError{What: what, Dir: dir, Store: m.Store, Queue: m.Queue, Token: m.Token, OtherStore: m.Store != store, Why: why}
+func (m *marker) conflict(what error, store, dir, why string) *MarkerError {
+	return &MarkerError{
+		What: what, Dir: dir, Store: m.Store, Queue: m.Queue, Token: m.Token, Why: why,
+		OtherStore: m.Store != store, ImportedAsFailed: m.Role == roleFailed,
+	}
 }
 
 // differences lists the files in which v differs from the manifest.

@@ -19,7 +19,7 @@ type Options struct {
 
 	// Failed is the v1 failed directory. If it is empty, a new import omits
 	// failed entries and a resumed one uses its original directory. A shared
-	// failed directory can be imported only once; see ErrFailedTaken.
+	// failed directory can be imported only once; see ErrOtherImport.
 	Failed string
 
 	// Queue is the destination queue.

@@ -63,7 +63,7 @@ func (r *migration) checkRoles(v v1.Survey) error {
 		return err
 	}
 	if len(v.Misplaced) > 0 {
-		return &DirectoryError{Dir: r.src.FailedDir(), What: ErrSwapped, Why: v.Misplaced[0] + " is inside it"}
+		return &DirectoryError{Dir: r.src.FailedDir(), What: errSwapped, Swapped: true, Why: v.Misplaced[0] + " is inside it"}
 	}
 	ofQueue := func(e v1.Entry) bool { return e.State != v1.EntryFailed }
 	if !v.Queue && !slices.ContainsFunc(v.Entries, ofQueue) {

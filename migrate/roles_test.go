@@ -70,14 +70,14 @@ func TestDirectoryHasOneRole(t *testing.T) {
 			into := Options{Queue: "news", SourceStopped: true}
 
 			into.From, into.Failed = s.fails, ""
-			roleRefused(t, s, st, into, ErrOtherRole, s.fails, "the failed directory of "+s.from)
+			roleRefused(t, s, st, into, ErrOtherImport, s.fails, "the failed directory of "+s.from)
 			into.From, into.Failed = other.from, s.from
-			roleRefused(t, other, st, into, ErrOtherRole, s.from, "it is a queue directory")
+			roleRefused(t, other, st, into, ErrOtherImport, s.from, "it is a queue directory")
 			into.From, into.Failed = other.from, s.fails
-			roleRefused(t, other, st, into, ErrFailedTaken, s.fails, s.from)
+			roleRefused(t, other, st, into, ErrOtherImport, s.fails, s.from)
 			for _, call := range []string{"abandon", "remove"} {
 				into.From, into.Failed = s.fails, ""
-				if err := operations[call](ctx, st, into); !errors.Is(err, ErrOtherRole) {
+				if err := operations[call](ctx, st, into); !errors.Is(err, ErrOtherImport) {
 					t.Errorf("%s: %v", call, err)
 				}
 			}
@@ -99,7 +99,7 @@ func TestDirectoryHasOneRole(t *testing.T) {
 				t.Errorf("left %q", got)
 			}
 			into.From, into.Failed = other.from, s.fails
-			roleRefused(t, other, st, into, ErrFailedTaken)
+			roleRefused(t, other, st, into, ErrOtherImport)
 			into.Failed = ""
 			rep, err := Import(ctx, st, into)
 			if must(t, err); rep.Pending != 1 || rep.Failed != 0 || rep.FailedDir != "" {
@@ -121,11 +121,11 @@ func TestFailedDirectoryIsTakenMeanwhile(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(s.fails, ".holdfast-import"), roleMark(t, other, st), 0o600))
 		}
 	}
-	if _, err := Import(ctx, st, o); !errors.Is(err, ErrFailedTaken) {
+	if _, err := Import(ctx, st, o); !errors.Is(err, ErrOtherImport) {
 		t.Fatalf("got %v", err)
 	}
 	o.step = nil
-	if _, err := Import(ctx, st, o); !errors.Is(err, ErrFailedTaken) {
+	if _, err := Import(ctx, st, o); !errors.Is(err, ErrOtherImport) {
 		t.Errorf("again: %v", err)
 	}
 	_, err := Abandon(ctx, st, o)
@@ -194,21 +194,21 @@ func TestWrongDirectories(t *testing.T) {
 		want error
 		word string
 	}{
-		"swapped, a claim":                      {func(s *fixture, o *Options) { s.put(v1.EntryClaimed, "c", "1", 1); roleSwap(o) }, ErrSwapped, "c.processing"},
-		"swapped, a delivered marker":           {func(s *fixture, o *Options) { roleFile(s, "d.delivered"); roleSwap(o) }, ErrSwapped, "d.delivered"},
-		"swapped, a lock":                       {func(s *fixture, o *Options) { roleFile(s, lock); roleSwap(o) }, ErrSwapped, lock},
-		"swapped, a retirement":                 {func(s *fixture, o *Options) { roleDir(s, ".fs-safe-retirements"); roleSwap(o) }, ErrSwapped, ".fs-safe-retirements"},
-		"a store":                               {func(s *fixture, o *Options) { o.From = s.store }, ErrInStore, "is a store"},
-		"inside a store":                        {func(s *fixture, o *Options) { o.From = filepath.Join(s.store, storeDir) }, ErrInStore, "inside the store " + "/"},
-		"above a store":                         {func(s *fixture, o *Options) { o.From = s.dir }, ErrInStore, "store"},
-		"far above the store":                   {func(s *fixture, o *Options) { o.From = filepath.Dir(s.dir) }, ErrInStore, "store"},
-		"the failed directory is a store":       {func(s *fixture, o *Options) { o.Failed = s.store }, ErrInStore, "is a store"},
-		"the failed directory contains a store": {func(s *fixture, o *Options) { o.Failed = s.dir }, ErrInStore, "store"},
+		"swapped, a claim":                      {func(s *fixture, o *Options) { s.put(v1.EntryClaimed, "c", "1", 1); roleSwap(o) }, errSwapped, "c.processing"},
+		"swapped, a delivered marker":           {func(s *fixture, o *Options) { roleFile(s, "d.delivered"); roleSwap(o) }, errSwapped, "d.delivered"},
+		"swapped, a lock":                       {func(s *fixture, o *Options) { roleFile(s, lock); roleSwap(o) }, errSwapped, lock},
+		"swapped, a retirement":                 {func(s *fixture, o *Options) { roleDir(s, ".fs-safe-retirements"); roleSwap(o) }, errSwapped, ".fs-safe-retirements"},
+		"a store":                               {func(s *fixture, o *Options) { o.From = s.store }, errInStore, "is a store"},
+		"inside a store":                        {func(s *fixture, o *Options) { o.From = filepath.Join(s.store, storeDir) }, errInStore, "inside the store " + "/"},
+		"above a store":                         {func(s *fixture, o *Options) { o.From = s.dir }, errInStore, "store"},
+		"far above the store":                   {func(s *fixture, o *Options) { o.From = filepath.Dir(s.dir) }, errInStore, "store"},
+		"the failed directory is a store":       {func(s *fixture, o *Options) { o.Failed = s.store }, errInStore, "is a store"},
+		"the failed directory contains a store": {func(s *fixture, o *Options) { o.Failed = s.dir }, errInStore, "store"},
 		"by a symlink": {func(s *fixture, o *Options) {
 			o.From = filepath.Join(s.from, "..", "..", "link")
 			o.From = filepath.Join(s.t.TempDir(), "link")
 			must(s.t, os.Symlink(s.store, o.From))
-		}, ErrInStore, "is a store"},
+		}, errInStore, "is a store"},
 		"empty": {func(s *fixture, o *Options) { must(s.t, os.Remove(s.path(v1.EntryPending, "a"))) }, ErrEmptySource, "v1"},
 		"unrelated files": {func(s *fixture, o *Options) {
 			must(s.t, os.Remove(s.path(v1.EntryPending, "a")))

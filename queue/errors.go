@@ -33,14 +33,10 @@ var (
 
 // Errors for refused input.
 var (
-	// ErrInvalid is wrapped by every error for a bad argument. Nothing was
-	// changed, and repeating the call will not help.
+	// ErrInvalid is wrapped by every error for a bad argument, such as a name
+	// that breaks the rules under "Names" in the package documentation. Nothing
+	// was changed, and repeating the call will not help.
 	ErrInvalid = rules.ErrInvalid
-
-	// ErrInvalidName is returned when a queue name, an ID, a failed name, a key
-	// or a label breaks the naming rules; see "Names" in the package
-	// documentation.
-	ErrInvalidName = rules.ErrInvalidName
 
 	// ErrInvalidPayload is returned when a payload is not one JSON value of
 	// RFC 8259 in valid UTF-8, or nests too deeply.
@@ -147,8 +143,9 @@ var (
 	// records whether the commit happened.
 	ErrUnresolved = errors.New("the outcome is no longer recorded")
 
-	// ErrUnavailable is returned when the store's server cannot be reached.
-	// Nothing was changed, and the call may be repeated.
+	// ErrUnavailable is returned when the store's server cannot be reached, or
+	// a SQLite database stays locked. Nothing was changed, and the call may be
+	// repeated.
 	ErrUnavailable = errors.New("the store is unavailable")
 
 	// ErrImporting is returned for a change to a queue with an open import.

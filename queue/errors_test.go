@@ -10,7 +10,7 @@ import (
 
 // all is every sentinel of the package.
 var all = map[string]error{
-	"ErrInvalid": ErrInvalid, "ErrInvalidName": ErrInvalidName, "ErrInvalidPayload": ErrInvalidPayload,
+	"ErrInvalid": ErrInvalid, "ErrInvalidPayload": ErrInvalidPayload,
 	"ErrInvalidReceipt": ErrInvalidReceipt, "ErrTooLarge": ErrTooLarge, "ErrDuplicate": ErrDuplicate, "ErrFull": ErrFull,
 	"ErrNotFound": ErrNotFound, "ErrLeased": ErrLeased, "ErrDamaged": ErrDamaged,
 	"ErrLost": ErrLost, "ErrStale": ErrStale, "ErrGone": ErrGone, "ErrMigrated": ErrMigrated,
@@ -37,7 +37,7 @@ func is(t *testing.T, err error, names ...string) {
 
 func TestSentinels(t *testing.T) {
 	wraps := map[string]string{
-		"ErrInvalidName": "ErrInvalid", "ErrInvalidPayload": "ErrInvalid", "ErrInvalidReceipt": "ErrInvalid", "ErrTooLarge": "ErrInvalid",
+		"ErrInvalidPayload": "ErrInvalid", "ErrInvalidReceipt": "ErrInvalid", "ErrTooLarge": "ErrInvalid",
 		"ErrStale": "ErrLost", "ErrGone": "ErrLost",
 	}
 	for name, err := range all {

@@ -103,7 +103,7 @@ type Store interface {
 	// calls that name different settings do not undo each other. The queue need
 	// not exist yet. Status reports the settings. A change to the limits of groups
 	// applies at once, and then takes one more commit per 500 groups.
-	// Errors: *FieldError, ErrInvalidName.
+	// Errors: *FieldError, ErrInvalid.
 	Configure(ctx context.Context, queue string, o ConfigureOptions) error
 
 	// SetPeriodic adds or replaces a periodic message and returns the time of its

@@ -16,7 +16,7 @@ import (
 // On nil the copy is durable, verified and open. After an error Copy may be
 // called again; after [ErrSourceChanged] and [ErrMismatch], with Options.Restart.
 // Other errors include queue.ErrNotEmpty, queue.ErrDamaged (see
-// Options.SkipDamaged), [ErrOpenImport] and [ErrUnconfirmed].
+// Options.SkipDamaged), queue.ErrImporting and [ErrUnconfirmed].
 func Copy(ctx context.Context, from, to queue.Store, o Options) (Report, error) {
 	src, err := endpointOf(from)
 	if err != nil {
@@ -96,7 +96,7 @@ func (c *copier) run(ctx context.Context) (Report, error) {
 		}
 	}
 	want, err := c.scanSource(ctx)
-	if fresh && (errors.Is(err, queue.ErrDamaged) || errors.Is(err, queue.ErrNeedsOperator) || errors.Is(err, ErrOpenImport)) {
+	if fresh && (errors.Is(err, queue.ErrDamaged) || errors.Is(err, queue.ErrNeedsOperator) || errors.Is(err, queue.ErrImporting)) {
 		err = errors.Join(err, c.to.open(ctx, nil)) // a refusal leaves the destination as it was
 	}
 	if err != nil {

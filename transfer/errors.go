@@ -17,10 +17,6 @@ var (
 	// the damage, and queue.ErrVersion for another version of the format.
 	ErrBackup = errors.New("not a complete backup")
 
-	// ErrOpenImport is returned when the source has an unfinished v1 import, which
-	// only a restore into a file store can keep.
-	ErrOpenImport = errors.New("an import is unfinished")
-
 	// ErrUnconfirmed is returned when the source's last commit may not be durable.
 	// Recover the source first.
 	ErrUnconfirmed = errors.New("the source needs recovery")

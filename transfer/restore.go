@@ -29,7 +29,7 @@ func ForRestore(ctx context.Context) context.Context { return core.CreateClosed(
 // was interrupted may it be complete.
 //
 // Errors include queue.ErrNotEmpty and [ErrBackup]. A backup with an unfinished v1
-// import needs a file store, or Restore returns [ErrOpenImport].
+// import needs a file store, or Restore returns queue.ErrImporting.
 func Restore(ctx context.Context, r io.Reader, to queue.Store, o Options) (BackupReport, error) {
 	dst, err := endpointOf(to)
 	if err != nil {

@@ -92,7 +92,7 @@ func (w withoutImports) read(ctx context.Context, yield func(page) error) error 
 	return w.source.read(ctx, func(p page) error {
 		for _, r := range p.records {
 			if q, ok := r.Value.(core.Queue); ok && q.Import.Token != "" {
-				return fmt.Errorf("%s: %w", r.Key, ErrOpenImport)
+				return fmt.Errorf("%s: %w", r.Key, queue.ErrImporting)
 			}
 		}
 		p.records = slices.DeleteFunc(p.records, core.Record.IsImport)

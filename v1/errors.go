@@ -82,10 +82,6 @@ var (
 	// call to complete it.
 	ErrUncertain = errors.New("the change may be visible but not durable; repeat the call")
 
-	// ErrNoFailedDir is returned by Fail on a store that was opened without a failed
-	// directory.
-	ErrNoFailedDir = errors.New("the store has no failed directory")
-
 	// ErrNoDirectory is returned by Open when a path is missing or is not a
 	// directory.
 	ErrNoDirectory = errors.New("no such queue directory")
@@ -94,9 +90,12 @@ var (
 	// has started or finished.
 	ErrImported = errors.New("the directory was imported into a v2 store")
 
-	// ErrOptions is returned when an option is invalid.
+	// ErrOptions is returned when an option is invalid, or a call needs
+	// Options.FailedDir and it is empty.
 	ErrOptions = errors.New("invalid option")
 )
+
+var errNoFailedDir = fmt.Errorf("the store has no failed directory; set FailedDir: %w", ErrOptions)
 
 // An Error describes a failure on one file. It wraps What, a sentinel error,
 // and Err.

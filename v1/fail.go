@@ -32,7 +32,7 @@ func (s *Store) FailID(ctx context.Context, id string) error {
 
 func (t *transfer) quarantine(c *Claim) error {
 	if t.s.fail == nil {
-		return ErrNoFailedDir
+		return errNoFailedDir
 	}
 	failed, err := t.s.fail.reopen()
 	if err != nil {

@@ -17,7 +17,7 @@ const DefaultMaxEntryBytes = 16 << 20
 // Syncing cannot be disabled.
 type Options struct {
 	// FailedDir is where Fail moves entries. It must be on the queue's
-	// filesystem. If empty, Fail returns ErrNoFailedDir.
+	// filesystem. If empty, Fail returns ErrOptions.
 	FailedDir string
 
 	// ClaimBy selects the system call that claims and fails entries. There is no

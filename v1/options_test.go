@@ -116,8 +116,8 @@ func TestWithoutFailedDir(t *testing.T) {
 		mustEnqueue(t, s, "b", `2`)
 		c := wantLoad(t, s, "a", "1")
 		before := d.tree(t)
-		wantError(t, "fail", s.Fail(t.Context(), c), ErrNoFailedDir)
-		wantError(t, "fail by ID", s.FailID(t.Context(), "b"), ErrNoFailedDir)
+		wantError(t, "fail", s.Fail(t.Context(), c), ErrOptions)
+		wantError(t, "fail by ID", s.FailID(t.Context(), "b"), ErrOptions)
 		wantUnchanged(t, before, d.tree(t))
 		if st, err := s.Status(t.Context()); err != nil || st.Pending != 1 || st.Processing != 1 || st.Failed != 0 {
 			t.Errorf("status %+v, %v", st, err)

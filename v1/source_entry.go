@@ -47,7 +47,7 @@ func (x *Source) at(e Entry, f func(dir fsguard.Dir, name string) error) error {
 	}
 	d := x.directory(e.State)
 	if d == nil {
-		return ErrNoFailedDir
+		return errNoFailedDir
 	}
 	return d.within(func(dir fsguard.Dir) error { return f(dir, namesOf(e.ID).entry(e.State)) })
 }

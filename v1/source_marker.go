@@ -43,13 +43,13 @@ func (d *directory) marker() (text []byte, exists bool, err error) {
 func (x *Source) SetMarker(text []byte) error { return x.setMarker(x.s.queue, text) }
 
 // SetFailedMarker is like SetMarker for the failed directory, or returns
-// ErrNoFailedDir. Open ignores this marker, so other queues that share the
+// ErrOptions. Open ignores this marker, so other queues that share the
 // directory keep working.
 func (x *Source) SetFailedMarker(text []byte) error { return x.setMarker(x.s.fail, text) }
 
 func (x *Source) setMarker(d *directory, text []byte) error {
 	if d == nil {
-		return ErrNoFailedDir
+		return errNoFailedDir
 	}
 	return d.within(func(dir fsguard.Dir) error {
 		temp, err := writeTemp(dir, x.s.opts.TempPrefix, text)

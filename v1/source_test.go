@@ -296,7 +296,7 @@ func TestSourceFailedMarker(t *testing.T) {
 	d := newTestDirs(t)
 	none, err := OpenSource(d.queue, nil)
 	mustDo(t, err)
-	if err := none.SetFailedMarker([]byte("x")); !errors.Is(err, ErrNoFailedDir) {
+	if err := none.SetFailedMarker([]byte("x")); !errors.Is(err, ErrOptions) {
 		t.Errorf("without a failed directory: %v", err)
 	}
 	_, exists, err := none.FailedMarker()

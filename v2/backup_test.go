@@ -202,7 +202,7 @@ func TestRestoreImportsIntoAnotherEngine(t *testing.T) {
 		return second(transfer.Restore(t.Context(), &stream, memory.New(nil), transfer.Options{}))
 	}
 	i := storetest.MustImport(t, s, "old", storetest.NamedToken("open"), storetest.ImportedMessage("a", filestore.ImportedPending))
-	storetest.WantError(t, "restore", restore(), transfer.ErrOpenImport, "old")
+	storetest.WantError(t, "restore", restore(), queue.ErrImporting, "old")
 	mustDo(t, i.Close(t.Context()))
 	mustDo(t, restore())
 }

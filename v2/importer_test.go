@@ -111,7 +111,7 @@ func TestImportTokens(t *testing.T) {
 	if _, err := filestore.Of(s).OpenImport(t.Context(), "mail", filestore.ImportToken{}); !errors.Is(err, queue.ErrInvalid) {
 		t.Errorf("the zero token: %v", err)
 	}
-	if _, err := filestore.Of(s).OpenImport(t.Context(), "mail/size", a); !errors.Is(err, queue.ErrInvalidName) {
+	if _, err := filestore.Of(s).OpenImport(t.Context(), "mail/size", a); !errors.Is(err, queue.ErrInvalid) {
 		t.Errorf("invalid queue name: %v", err)
 	}
 }
@@ -130,8 +130,8 @@ func TestImportValidation(t *testing.T) {
 		m   filestore.Imported
 		err error
 	}{
-		"no ID":             {change(func(m *filestore.Imported) { m.ID = "" }), queue.ErrInvalidName},
-		"a bad ID":          {change(func(m *filestore.Imported) { m.ID = "a/b" }), queue.ErrInvalidName},
+		"no ID":             {change(func(m *filestore.Imported) { m.ID = "" }), queue.ErrInvalid},
+		"a bad ID":          {change(func(m *filestore.Imported) { m.ID = "a/b" }), queue.ErrInvalid},
 		"invalid JSON":      {change(func(m *filestore.Imported) { m.Payload = []byte("{") }), queue.ErrInvalidPayload},
 		"too deep":          {change(func(m *filestore.Imported) { m.Payload = []byte("[[[1]]]") }), queue.ErrInvalidPayload},
 		"too large":         {change(func(m *filestore.Imported) { m.Payload = []byte(`"` + strings.Repeat("x", 64) + `"`) }), queue.ErrTooLarge},

@@ -38,7 +38,7 @@ func refusal(r *http.Request, endpoint string, access Access) (code, reason stri
 	case static && onlyReads(r):
 		return "", ""
 	case crossOrigin(r):
-		return "cross_origin", "cross-origin requests are not allowed"
+		return "forbidden", "cross-origin requests are not allowed"
 	case endpoint == "/healthz" && onlyReads(r):
 		return "", ""
 	case access == Anonymous:

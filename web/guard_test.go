@@ -124,7 +124,7 @@ func TestOtherOrigins(t *testing.T) {
 		"read":                     {"GET /v1/status", []string{site, "cross-site", mode, "cors"}, 403},
 		"embedded file":            {"GET /metrics", []string{site, "same-site", mode, "no-cors"}, 403},
 	} {
-		if w := send(h, c.request, c.headers...); w.Code != c.want || (codeOf(w) == "cross_origin") != (c.want == 403) {
+		if w := send(h, c.request, c.headers...); w.Code != c.want || strings.Contains(w.Body.String(), "cross-origin") != (c.want == 403) {
 			t.Errorf("%s: got %d %s, want %d", name, w.Code, w.Body, c.want)
 		}
 	}

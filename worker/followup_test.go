@@ -141,7 +141,7 @@ func TestOnAckRefused(t *testing.T) {
 		is    error
 	}{
 		{"duplicate", followUp("taken"), queue.ErrDuplicate},
-		{"an invalid ID", long, queue.ErrInvalidName},
+		{"an invalid ID", long, queue.ErrInvalid},
 		{"an invalid payload", queue.EnqueueChange{Queue: "next", Message: queue.Message{Payload: []byte("{")}}, queue.ErrInvalidPayload},
 		{"a cursor that is too long", queue.CursorChange{Queue: "mail", Cursor: strings.Repeat("x", 2000)}, queue.ErrTooLarge},
 	} {

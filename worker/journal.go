@@ -68,7 +68,7 @@ func (j *journal) begin(ctx context.Context, name string) (*rules.Step, error) {
 // such a step must not run.
 func (j *journal) find(name string) (_ *rules.Step, err error) {
 	if name == "" {
-		return nil, fmt.Errorf("its name must not be empty: %w", queue.ErrInvalidName)
+		return nil, fmt.Errorf("its name must not be empty: %w", queue.ErrInvalid)
 	}
 	if err := rules.CheckText("its name", name); err != nil {
 		return nil, err

@@ -146,7 +146,7 @@ func TestFatalErrors(t *testing.T) {
 		at   bool // at once
 	}{
 		{"closed", queue.ErrClosed, true},
-		{"invalid", &queue.UpdateError{Index: 0, Err: fmt.Errorf("x: %w", queue.ErrInvalidName)}, true},
+		{"invalid", &queue.UpdateError{Index: 0, Err: fmt.Errorf("x: %w", queue.ErrInvalid)}, true},
 		{"unsupported", fmt.Errorf("update: %w", errors.ErrUnsupported), true},
 		{"needs operator", fmt.Errorf("state.json: %w", queue.ErrNeedsOperator), true},
 		{"uncertain", &queue.UncertainError{Err: queue.ErrNeedsOperator}, false},

@@ -23,7 +23,7 @@
 // Concurrent calls on one [Store] share a commit. A read sees one snapshot and
 // does not wait for writers. The store holds a connection only during a
 // transaction, so a pool of one is enough. A call that gets no connection, or
-// not the write lock, returns [ErrBusy] after [Options.BusyTimeout].
+// not the write lock, returns queue.ErrUnavailable after [Options.BusyTimeout].
 //
 // The engine does not detect dead processes. Their leases end at the deadline
 // or with a reboot.

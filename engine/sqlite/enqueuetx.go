@@ -29,7 +29,7 @@ import (
 //
 // With _txlock=immediate, tx already holds the write lock. Otherwise EnqueueTx
 // waits for it until the connection's busy timeout, whatever happens to ctx, or
-// not at all if tx has read before; then it returns [ErrBusy]. Until tx ends, the
+// not at all if tx has read before; then it returns queue.ErrUnavailable. Until tx ends, the
 // store's other changes wait, so do not call them while holding tx.
 //
 // After a refusal, such as queue.ErrDuplicate, tx is unchanged and usable. If a

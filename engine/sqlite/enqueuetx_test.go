@@ -61,7 +61,7 @@ func TestEnqueueTxErrors(t *testing.T) {
 	outdated := begin(t, s.db.path)
 	must(t, errOf(outdated.Exec("SELECT * FROM holdfast_queues")))
 	must(t, s.add("a"))
-	wantError(t, enqueue(outdated), ErrBusy)
+	wantError(t, enqueue(outdated), errBusy)
 
 	// Fail the last of the statements that store the message.
 	tx := begin(t, s.db.path)

@@ -6,19 +6,13 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
-// ErrBusy is returned when a call did not get a connection or SQLite's write
-// lock in time; see [Options.BusyTimeout]. Nothing was changed. It wraps
-// [queue.ErrUnavailable], so a worker keeps trying. After EnqueueTx, roll the
-// transaction back and run it again.
-var ErrBusy error = busyError{}
-
-type busyError struct{}
-
-func (busyError) Error() string { return "the database is busy" }
-func (busyError) Unwrap() error { return queue.ErrUnavailable }
+// errBusy is returned when a call did not get a connection or SQLite's write
+// lock in time; see [Options.BusyTimeout].
+var errBusy = rules.Subclass("the database is busy", queue.ErrUnavailable)
 
 // sqliteFull is the text of SQLITE_FULL.
 const sqliteFull = "database or disk is full"
@@ -29,10 +23,10 @@ var errorTexts = []struct {
 	text  string
 	class error
 }{
-	{"database is locked", ErrBusy},
-	{"database table is locked", ErrBusy}, // with cache=shared
-	{"database schema is locked", ErrBusy},
-	{"locking protocol", ErrBusy},
+	{"database is locked", errBusy},
+	{"database table is locked", errBusy}, // with cache=shared
+	{"database schema is locked", errBusy},
+	{"locking protocol", errBusy},
 	{sqliteFull, queue.ErrFull},
 	{"no space left on device", queue.ErrFull},
 	{"disk quota exceeded", queue.ErrFull},
@@ -67,4 +61,4 @@ func fromCore(err error) error {
 	return err
 }
 
-func isBusy(err error) bool { return errors.Is(err, ErrBusy) }
+func isBusy(err error) bool { return errors.Is(err, errBusy) }

@@ -24,7 +24,7 @@ import (
 // queue.ErrUnsafe and names the parameter to add. It returns queue.ErrNoStore if
 // the database has no store, queue.ErrVersion if it is not a SQLite database or
 // the store is from a later release, queue.ErrCorrupt if a table or index is
-// missing, queue.ErrInvalid if the database is in memory, and [ErrBusy].
+// missing, queue.ErrInvalid if the database is in memory, and queue.ErrUnavailable.
 //
 // Open upgrades the schema of an earlier release in one transaction, which is
 // durable on nil. From then on, all calls of programs of that release return

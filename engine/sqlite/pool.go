@@ -152,7 +152,7 @@ func (db *database) limitWait(ctx context.Context) (context.Context, context.Can
 	return context.WithTimeoutCause(ctx, db.options.BusyTimeout, errTimedOut)
 }
 
-var errTimedOut = fmt.Errorf("no connection or lock became free within BusyTimeout; end your own transaction or rows before calling the store, or use EnqueueTx: %w", ErrBusy)
+var errTimedOut = fmt.Errorf("no connection or lock became free within BusyTimeout; end your own transaction or rows before calling the store, or use EnqueueTx: %w", errBusy)
 
 // whyEnded returns the error for a wait that ctx has ended.
 func whyEnded(ctx context.Context) error {

@@ -23,7 +23,7 @@ type Options struct {
 	MaxPayloadDepth int
 
 	// BusyTimeout is how long a call waits for a connection from the pool and for
-	// SQLite's write lock before it returns [ErrBusy]. Negative: until the context
+	// SQLite's write lock before it returns queue.ErrUnavailable. Negative: until the context
 	// ends. Zero: 10 s.
 	BusyTimeout time.Duration
 

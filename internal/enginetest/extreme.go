@@ -164,7 +164,7 @@ func (c extremeCall) on(ctx context.Context, s queue.Store) (result any, err err
 
 // refusals lists the errors that arguments may cause on a healthy store.
 var refusals = []error{
-	queue.ErrInvalid, queue.ErrInvalidName, queue.ErrInvalidPayload, queue.ErrInvalidReceipt, queue.ErrTooLarge,
+	queue.ErrInvalid, queue.ErrInvalidPayload, queue.ErrInvalidReceipt, queue.ErrTooLarge,
 	queue.ErrDuplicate, queue.ErrFlowFailed, queue.ErrNotFound, queue.ErrLeased, queue.ErrWaiting, queue.ErrStale, queue.ErrGone,
 	queue.ErrFailedExists, queue.ErrNotFailed, queue.ErrInFlight, queue.ErrChildLost, queue.ErrDoubtful, queue.ErrUnresolved, context.Canceled,
 	queue.ErrQueueFull,

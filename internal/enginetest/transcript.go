@@ -29,7 +29,7 @@ type transcript struct {
 var engineFields = []string{"Store", "Nonce", "Revision", "Location"}
 
 var sentinels = []error{
-	queue.ErrInvalid, queue.ErrInvalidName, queue.ErrInvalidPayload, queue.ErrInvalidReceipt,
+	queue.ErrInvalid, queue.ErrInvalidPayload, queue.ErrInvalidReceipt,
 	queue.ErrDuplicate, queue.ErrNotFound, queue.ErrLeased, queue.ErrLost, queue.ErrStale, queue.ErrGone,
 	queue.ErrFailedExists, queue.ErrNotFailed, queue.ErrInFlight, queue.ErrUncertain, queue.ErrNeedsOperator,
 	queue.ErrWaiting, queue.ErrTooLarge, queue.ErrFlowFailed, queue.ErrChildLost, queue.ErrDoubtful, queue.ErrQueueFull,

@@ -5,7 +5,6 @@ import "errors"
 // Package queue exports and documents these errors.
 var (
 	ErrInvalid        = errors.New("invalid argument")
-	ErrInvalidName    = Subclass("invalid name", ErrInvalid)
 	ErrInvalidPayload = Subclass("invalid payload", ErrInvalid)
 	ErrInvalidReceipt = Subclass("invalid receipt", ErrInvalid)
 	ErrTooLarge       = Subclass("too large", ErrInvalid)

@@ -17,17 +17,17 @@ const MaxQueueBytes = 1024
 // directories, such as QueueFS. A queue name must not end in one.
 var reserved = []string{"enqueue", "dequeue", "peek", "size", "status", "messages", "clear", "ack"}
 
-// CheckID returns ErrInvalidName unless id is a valid message ID. An ID matches
+// CheckID returns ErrInvalid unless id is a valid message ID. An ID matches
 // [A-Za-z0-9._-]+ and has at most [MaxNameBytes] bytes. It must not begin or
 // end with a dot, or be a Windows device name.
 func CheckID(id string) error { return CheckComponent("ID", id) }
 
-// CheckQueue returns ErrInvalidName unless name is one or more valid IDs joined
+// CheckQueue returns ErrInvalid unless name is one or more valid IDs joined
 // by slashes. Ignoring case, the last must not be enqueue, dequeue, peek, size,
 // status, messages, clear or ack.
 func CheckQueue(name string) error {
 	if len(name) > MaxQueueBytes {
-		return fmt.Errorf("queue name has %d bytes, the limit is %d: %w", len(name), MaxQueueBytes, ErrInvalidName)
+		return fmt.Errorf("queue name has %d bytes, the limit is %d: %w", len(name), MaxQueueBytes, ErrInvalid)
 	}
 	what, last := "queue name", ""
 	if strings.Contains(name, "/") {
@@ -35,7 +35,7 @@ func CheckQueue(name string) error {
 	}
 	for part := range strings.SplitSeq(name, "/") {
 		if part == "" && name != "" {
-			return fmt.Errorf("queue name %q must not have a leading, trailing or double slash: %w", name, ErrInvalidName)
+			return fmt.Errorf("queue name %q must not have a leading, trailing or double slash: %w", name, ErrInvalid)
 		}
 		if err := CheckComponent(what, part); err != nil {
 			return err
@@ -44,13 +44,13 @@ func CheckQueue(name string) error {
 	}
 	for _, word := range reserved {
 		if strings.EqualFold(last, word) {
-			return fmt.Errorf("queue name %q must not end in the reserved word %q: %w", name, word, ErrInvalidName)
+			return fmt.Errorf("queue name %q must not end in the reserved word %q: %w", name, word, ErrInvalid)
 		}
 	}
 	return nil
 }
 
-// CheckFailedName returns ErrInvalidName unless name is an ID or ID~generation.
+// CheckFailedName returns ErrInvalid unless name is an ID or ID~generation.
 // Engines use the second form when the first is taken.
 func CheckFailedName(name string) error {
 	id, generation, generated := strings.Cut(name, "~")
@@ -64,19 +64,19 @@ func CheckFailedName(name string) error {
 }
 
 // CheckText validates a key or label, which the error calls what. It returns
-// ErrInvalidName unless s is at most [MaxNameBytes] bytes of UTF-8 without
+// ErrInvalid unless s is at most [MaxNameBytes] bytes of UTF-8 without
 // control characters. That includes non-ASCII ones: U+009B starts an escape
 // sequence on some terminals.
 func CheckText(what, s string) error {
 	if len(s) > MaxNameBytes {
-		return fmt.Errorf("%s has %d bytes, the limit is %d: %w", what, len(s), MaxNameBytes, ErrInvalidName)
+		return fmt.Errorf("%s has %d bytes, the limit is %d: %w", what, len(s), MaxNameBytes, ErrInvalid)
 	}
 	if !utf8.ValidString(s) {
-		return fmt.Errorf("%s is not valid UTF-8: %w", what, ErrInvalidName)
+		return fmt.Errorf("%s is not valid UTF-8: %w", what, ErrInvalid)
 	}
 	for _, r := range s {
 		if unicode.IsControl(r) {
-			return fmt.Errorf("%s contains the control character %U: %w", what, r, ErrInvalidName)
+			return fmt.Errorf("%s contains the control character %U: %w", what, r, ErrInvalid)
 		}
 	}
 	return nil
@@ -86,21 +86,21 @@ func CheckText(what, s string) error {
 func CheckComponent(what, s string) error {
 	switch {
 	case s == "":
-		return fmt.Errorf("%s must not be empty: %w", what, ErrInvalidName)
+		return fmt.Errorf("%s must not be empty: %w", what, ErrInvalid)
 	case len(s) > MaxNameBytes:
-		return fmt.Errorf("%s has %d bytes, the limit is %d: %w", what, len(s), MaxNameBytes, ErrInvalidName)
+		return fmt.Errorf("%s has %d bytes, the limit is %d: %w", what, len(s), MaxNameBytes, ErrInvalid)
 	case s[0] == '.':
-		return fmt.Errorf("%s %q must not begin with a dot: %w", what, s, ErrInvalidName)
+		return fmt.Errorf("%s %q must not begin with a dot: %w", what, s, ErrInvalid)
 	case s[len(s)-1] == '.':
-		return fmt.Errorf("%s %q must not end with a dot: %w", what, s, ErrInvalidName)
+		return fmt.Errorf("%s %q must not end with a dot: %w", what, s, ErrInvalid)
 	}
 	for i := range len(s) {
 		if !NameByte(s[i]) {
-			return fmt.Errorf("%s %q may contain only ASCII letters, digits, dots, underscores and hyphens: %w", what, s, ErrInvalidName)
+			return fmt.Errorf("%s %q may contain only ASCII letters, digits, dots, underscores and hyphens: %w", what, s, ErrInvalid)
 		}
 	}
 	if isDevice(s) {
-		return fmt.Errorf("%s %q is a reserved device name on Windows: %w", what, s, ErrInvalidName)
+		return fmt.Errorf("%s %q is a reserved device name on Windows: %w", what, s, ErrInvalid)
 	}
 	return nil
 }

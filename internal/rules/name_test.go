@@ -46,8 +46,8 @@ func TestCheckID(t *testing.T) {
 		{long + "x", "128"},
 	} {
 		err := CheckID(test.id)
-		if !errors.Is(err, ErrInvalidName) || !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), test.rule) {
-			t.Errorf("%q: error %v; want ErrInvalidName that names the rule %q", test.id, err, test.rule)
+		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), test.rule) {
+			t.Errorf("%q: error %v; want ErrInvalid that names the rule %q", test.id, err, test.rule)
 		}
 	}
 }
@@ -84,8 +84,8 @@ func TestCheckQueue(t *testing.T) {
 		{"a/ACK", "reserved"},
 	} {
 		err := CheckQueue(test.name)
-		if !errors.Is(err, ErrInvalidName) || !strings.Contains(err.Error(), test.rule) {
-			t.Errorf("%q: error %v; want ErrInvalidName that names the rule %q", test.name, err, test.rule)
+		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), test.rule) {
+			t.Errorf("%q: error %v; want ErrInvalid that names the rule %q", test.name, err, test.rule)
 		}
 	}
 }
@@ -97,8 +97,8 @@ func TestCheckFailedName(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"", "~", "a~", "~a", "a~b~c", "a/b", "a~../b", "con", "a.~b"} {
-		if err := CheckFailedName(name); !errors.Is(err, ErrInvalidName) {
-			t.Errorf("%q: error %v; want ErrInvalidName", name, err)
+		if err := CheckFailedName(name); !errors.Is(err, ErrInvalid) {
+			t.Errorf("%q: error %v; want ErrInvalid", name, err)
 		}
 	}
 }
@@ -113,8 +113,8 @@ func TestCheckText(t *testing.T) {
 		"\x00", "a\nb", "\x1b[2J", "\x7f", "\u009b2J", "\u0085", "\xff", "\xed\xa0\x80", strings.Repeat("x", MaxNameBytes+1),
 	} {
 		err := CheckText("label", s)
-		if !errors.Is(err, ErrInvalidName) || !strings.Contains(err.Error(), "label") {
-			t.Errorf("%q: error %v; want ErrInvalidName that names the label", s, err)
+		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "label") {
+			t.Errorf("%q: error %v; want ErrInvalid that names the label", s, err)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func CheckCursor(s string) error {
 	return nil
 }
 
-// CheckNamespace returns ErrInvalidName unless name is empty or a valid queue name.
+// CheckNamespace returns ErrInvalid unless name is empty or a valid queue name.
 func CheckNamespace(name string) error {
 	if name == "" {
 		return nil

@@ -83,7 +83,7 @@ var FinishedStates = []queue.State{queue.Completed, queue.Failed, queue.Cancelle
 // Kind returns a *FieldError unless kind is short text.
 func Kind(kind string) error {
 	if rules.CheckText("kind", kind) != nil {
-		return &queue.FieldError{Field: "Kind", Reason: "must be " + validText, Err: queue.ErrInvalidName}
+		return &queue.FieldError{Field: "Kind", Reason: "must be " + validText, Err: queue.ErrInvalid}
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func TimeRange(since, until time.Time) error {
 // Group returns a *FieldError unless name is short text.
 func Group(name string) error {
 	if rules.CheckText("group", name) != nil {
-		return &queue.FieldError{Field: "Group", Reason: "must be " + validText, Err: queue.ErrInvalidName}
+		return &queue.FieldError{Field: "Group", Reason: "must be " + validText, Err: queue.ErrInvalid}
 	}
 	return nil
 }
@@ -200,7 +200,7 @@ func PauseOptions(o queue.PauseOptions) error {
 	return cmp.Or(Group(o.Group), checkRange("For", o.For, rules.MaxLease))
 }
 
-// FailOptions truncates Cause. It returns ErrInvalidName if As is not a valid ID.
+// FailOptions truncates Cause. It returns ErrInvalid if As is not a valid ID.
 func FailOptions(o queue.FailOptions) (queue.FailOptions, error) {
 	if o.As != "" {
 		if err := rules.CheckID(o.As); err != nil {
@@ -272,7 +272,7 @@ func checkDelay(delay time.Duration) error {
 	return nil
 }
 
-// Ref returns ErrInvalidName if a field is not a valid name.
+// Ref returns ErrInvalid if a field is not a valid name.
 func Ref(r queue.Ref) error {
 	if err := rules.CheckQueue(r.Queue); err != nil {
 		return err

@@ -34,12 +34,12 @@ func TestMessageCheck(t *testing.T) {
 		m    queue.Message
 		want error
 	}{
-		{queue.Message{ID: "a/b"}, queue.ErrInvalidName},
-		{queue.Message{ID: long + "x"}, queue.ErrInvalidName},
-		{queue.Message{Key: long + "x"}, queue.ErrInvalidName},
-		{queue.Message{Key: "a\tb"}, queue.ErrInvalidName},
-		{queue.Message{Key: "\u009b"}, queue.ErrInvalidName},
-		{queue.Message{Key: "\xc3"}, queue.ErrInvalidName},
+		{queue.Message{ID: "a/b"}, queue.ErrInvalid},
+		{queue.Message{ID: long + "x"}, queue.ErrInvalid},
+		{queue.Message{Key: long + "x"}, queue.ErrInvalid},
+		{queue.Message{Key: "a\tb"}, queue.ErrInvalid},
+		{queue.Message{Key: "\u009b"}, queue.ErrInvalid},
+		{queue.Message{Key: "\xc3"}, queue.ErrInvalid},
 		{queue.Message{IfExists: -1}, queue.ErrInvalid},
 		{queue.Message{IfExists: queue.Replace + 1}, queue.ErrInvalid},
 		{queue.Message{NotBefore: time.UnixMilli(0).Add(-1)}, queue.ErrInvalid},
@@ -105,25 +105,25 @@ func TestCheckedRefuses(t *testing.T) {
 	}{
 		{"claim of -1", func() error { _, err := ClaimOptions(queue.ClaimOptions{Max: -1}); return err }, queue.ErrInvalid},
 		{"claim of too many", func() error { _, err := ClaimOptions(queue.ClaimOptions{Max: rules.MaxClaim + 1}); return err }, queue.ErrInvalid},
-		{"claim's label", func() error { _, err := ClaimOptions(queue.ClaimOptions{Label: long}); return err }, queue.ErrInvalidName},
+		{"claim's label", func() error { _, err := ClaimOptions(queue.ClaimOptions{Label: long}); return err }, queue.ErrInvalid},
 		{"claim's lease", func() error { _, err := ClaimOptions(queue.ClaimOptions{Lease: 1}); return err }, queue.ErrInvalid},
-		{"load's label", func() error { _, err := LoadOptions(queue.LoadOptions{Label: "\x1b"}); return err }, queue.ErrInvalidName},
+		{"load's label", func() error { _, err := LoadOptions(queue.LoadOptions{Label: "\x1b"}); return err }, queue.ErrInvalid},
 		{"load's lease", func() error { _, err := LoadOptions(queue.LoadOptions{Lease: -2}); return err }, queue.ErrInvalid},
 		{"retry's delay", func() error { _, err := RetryOptions(queue.RetryOptions{Delay: -1}); return err }, queue.ErrInvalid},
 		{"retry's long delay", func() error { _, err := RetryOptions(queue.RetryOptions{Delay: rules.MaxLease + 1}); return err }, queue.ErrInvalid},
 		{"release's delay", func() error { _, err := ReleaseOptions(queue.ReleaseOptions{Delay: -1}); return err }, queue.ErrInvalid},
-		{"fail's name", func() error { _, err := FailOptions(queue.FailOptions{As: "a~b"}); return err }, queue.ErrInvalidName},
+		{"fail's name", func() error { _, err := FailOptions(queue.FailOptions{As: "a~b"}); return err }, queue.ErrInvalid},
 		{"reap of -1", func() error { _, err := ReapOptions(queue.ReapOptions{Limit: -1}); return err }, queue.ErrInvalid},
 		{"reap of too many", func() error { _, err := ReapOptions(queue.ReapOptions{Limit: rules.MaxClaim + 1}); return err }, queue.ErrInvalid},
-		{"reap's queue", func() error { _, err := ReapOptions(queue.ReapOptions{Queues: []string{"a", ""}}); return err }, queue.ErrInvalidName},
+		{"reap's queue", func() error { _, err := ReapOptions(queue.ReapOptions{Queues: []string{"a", ""}}); return err }, queue.ErrInvalid},
 		{"reap of queues and a claim", func() error {
 			_, err := ReapOptions(queue.ReapOptions{Queues: []string{"a"}, Receipt: &queue.Receipt{}})
 			return err
 		}, queue.ErrInvalid},
-		{"wait's queue", func() error { return WaitOptions(queue.WaitOptions{Queues: []string{"a/"}}) }, queue.ErrInvalidName},
+		{"wait's queue", func() error { return WaitOptions(queue.WaitOptions{Queues: []string{"a/"}}) }, queue.ErrInvalid},
 		{"wait for a message of no queue", func() error { return WaitOptions(queue.WaitOptions{Message: "a"}) }, queue.ErrInvalid},
 		{"wait for a message of two queues", func() error { return WaitOptions(queue.WaitOptions{Queues: []string{"a", "b"}, Message: "a"}) }, queue.ErrInvalid},
-		{"wait for a message's name", func() error { return WaitOptions(queue.WaitOptions{Queues: []string{"a"}, Message: "a/b"}) }, queue.ErrInvalidName},
+		{"wait for a message's name", func() error { return WaitOptions(queue.WaitOptions{Queues: []string{"a"}, Message: "a/b"}) }, queue.ErrInvalid},
 	} {
 		t.Run(c.what, func(t *testing.T) { checkRefused(t, c.err(), c.want) })
 	}
@@ -165,7 +165,7 @@ func TestCheckNamespace(t *testing.T) {
 		}
 	}
 	for _, s := range []string{"/", "a//b", "a/ack", "..", "a\n"} {
-		checkRefused(t, rules.CheckNamespace(s), queue.ErrInvalidName)
+		checkRefused(t, rules.CheckNamespace(s), queue.ErrInvalid)
 	}
 }
 

@@ -32,7 +32,6 @@ var errorKinds = []struct {
 	{queue.ErrReadOnly, "read_only", http.StatusConflict},
 	{queue.ErrImporting, "importing", http.StatusConflict},
 
-	{queue.ErrInvalidName, "invalid_name", http.StatusBadRequest},
 	{queue.ErrInvalidPayload, "invalid_payload", http.StatusBadRequest},
 	{queue.ErrInvalidReceipt, "invalid_receipt", http.StatusBadRequest},
 	{queue.ErrTooLarge, "too_large", http.StatusRequestEntityTooLarge},
@@ -48,8 +47,6 @@ var errorKinds = []struct {
 	{queue.ErrDamaged, "damaged", http.StatusConflict},
 	{queue.ErrStale, "stale", http.StatusConflict},
 	{queue.ErrGone, "gone", http.StatusConflict},
-	{queue.ErrLost, "lost", http.StatusConflict},
-	{queue.ErrMigrated, "migrated", http.StatusConflict},
 
 	{queue.ErrFailedExists, "failed_exists", http.StatusConflict},
 	{queue.ErrNotFailed, "not_failed", http.StatusNotFound},

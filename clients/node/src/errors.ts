@@ -38,7 +38,7 @@ export function isTransient(error: unknown): error is HoldfastError {
 
 /** Reports whether a receipt is no longer valid. */
 export function isLost(error: unknown): error is HoldfastError {
-  return error instanceof HoldfastError && ["stale", "gone", "lost"].includes(error.code);
+  return error instanceof HoldfastError && ["stale", "gone"].includes(error.code);
 }
 
 /** Throws a RangeError unless the option is an integer from low to high. */

@@ -181,7 +181,7 @@ serverTest("a stop does not wait for ever for a handler", async (f) => {
 serverTest("a worker that cannot work says so", async (f) => {
   const stranger = new Client({ socketPath: f.socketPath, token: "wrong" });
   await assert.rejects(stranger.work("q", () => {}), { code: "unauthorized" });
-  await assert.rejects(f.client.work("", () => {}), { code: "invalid_name" });
+  await assert.rejects(f.client.work("", () => {}), { code: "invalid" });
   await assert.rejects(f.client.work("q", () => {}, { concurrency: 0 }), /concurrency is 0/);
 });
 

@@ -101,10 +101,10 @@ func batchInvalid(s *fixture) {
 	s.put(mail, "live")
 	s.batchRefused([]queue.Message{
 		message("a"), message("b/c"), message("live"), message("d", withPayload("nul")), message("e", key("\x00")), message("f"),
-	}, map[int]error{1: queue.ErrInvalidName, 3: queue.ErrInvalidPayload, 4: queue.ErrInvalidName})
+	}, map[int]error{1: queue.ErrInvalid, 3: queue.ErrInvalidPayload, 4: queue.ErrInvalid})
 	before := s.snapshot()
 	_, err := s.Store.EnqueueBatch(s.ctx, "no/./queue", []queue.Message{message("a")})
-	s.is(err, queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
 	s.unchanged(before)
 }
 

@@ -180,7 +180,7 @@ func claimRefused(s *fixture) {
 			})
 		}
 	}
-	s.refuses(queue.ErrInvalidName, func() error { return errOf(s.Store.Claim(s.ctx, "mail/ack", queue.ClaimOptions{})) })
+	s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Claim(s.ctx, "mail/ack", queue.ClaimOptions{})) })
 }
 
 func claimCopiesPayload(s *fixture) {

@@ -50,7 +50,7 @@ func clearNothing(s *fixture) {
 	before := s.snapshot()
 	s.clear(mail, false, 0)
 	s.unchanged(before)
-	s.refuses(queue.ErrInvalidName, func() error { return errOf(s.Store.Clear(s.ctx, "mail/ack", queue.ClearOptions{})) })
+	s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Clear(s.ctx, "mail/ack", queue.ClearOptions{})) })
 }
 
 func clearFrees(s *fixture) {
@@ -100,5 +100,5 @@ func deleteQueue(s *fixture) {
 	equal(s, "fence grew", s.take(mail, "a").Fence > old.Fence, true)
 	s.loses(old.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, old.Receipt) })
 	_, err = s.Store.DeleteQueue(s.ctx, "")
-	s.is(err, queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
 }

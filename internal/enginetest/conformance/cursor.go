@@ -31,7 +31,7 @@ func cursorNone(s *fixture) {
 	s.put(mail, "a")
 	s.cursorIs(mail, "")
 	_, err := s.Store.Cursor(s.ctx, "mail/ack")
-	s.is(err, queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
 }
 
 func cursorTexts(s *fixture) {
@@ -43,7 +43,7 @@ func cursorTexts(s *fixture) {
 	}
 	s.refusedAt(0, queue.ErrTooLarge, queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", rules.MaxCursorBytes+1)})
 	s.refusedAt(0, queue.ErrInvalid, queue.CursorChange{Queue: mail, Cursor: "\xff"})
-	s.refusedAt(0, queue.ErrInvalidName, queue.CursorChange{Queue: "", Cursor: "c"})
+	s.refusedAt(0, queue.ErrInvalid, queue.CursorChange{Queue: "", Cursor: "c"})
 }
 
 func cursorPerQueue(s *fixture) {

@@ -145,7 +145,7 @@ func dueUpdate(s *fixture) {
 	d := s.take(mail, "a")
 	p := s.parkDue(mail)
 	q := s.parkDue(spool)
-	s.refusedAt(1, queue.ErrInvalidName,
+	s.refusedAt(1, queue.ErrInvalid,
 		queue.EnqueueChange{Queue: spool, Message: message("x")}, queue.EnqueueChange{Queue: "a//b"})
 	q.stillBlocked()
 	q.returns(func() {
@@ -223,6 +223,6 @@ func dueNext(s *fixture) {
 
 func dueRefused(s *fixture) {
 	_, _, err := s.Store.NextDue(s.ctx, mail, "a//b")
-	s.is(err, queue.ErrInvalidName)
-	s.is(s.Store.WaitDue(s.ctx, mail, "a//b"), queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
+	s.is(s.Store.WaitDue(s.ctx, mail, "a//b"), queue.ErrInvalid)
 }

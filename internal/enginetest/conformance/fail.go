@@ -73,7 +73,7 @@ func failPurge(s *fixture) {
 	}
 	s.refuses(queue.ErrNotFailed, func() error { return purge("b", "") })
 	s.refuses(queue.ErrNotFailed, func() error { return purge("a", "elsewhere") })
-	s.refuses(queue.ErrInvalidName, func() error { return purge("a~b~c", "") })
+	s.refuses(queue.ErrInvalid, func() error { return purge("a~b~c", "") })
 	s.must(purge("a", ""))
 	s.refuses(queue.ErrNotFailed, func() error { return purge("a", "") })
 	s.wantGauges(mail, gauges{})
@@ -86,11 +86,11 @@ func failNames(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	for _, as := range []string{"a/b", ".", "a~b", "nul", "a."} {
-		s.refuses(queue.ErrInvalidName, func() error { return errOf(s.Store.Fail(s.ctx, r, queue.FailOptions{As: as})) })
+		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Fail(s.ctx, r, queue.FailOptions{As: as})) })
 	}
 	for _, name := range []string{"", "a/b", "a~"} {
 		_, err := s.Store.LookupFailed(s.ctx, name, queue.FailedFilter{})
-		s.is(err, queue.ErrInvalidName)
-		s.is(byname.Reprocess(s.ctx, s.Store, name, queue.ReprocessOptions{}), queue.ErrInvalidName)
+		s.is(err, queue.ErrInvalid)
+		s.is(byname.Reprocess(s.ctx, s.Store, name, queue.ReprocessOptions{}), queue.ErrInvalid)
 	}
 }

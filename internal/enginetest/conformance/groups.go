@@ -407,9 +407,9 @@ func groupInvalid(s *fixture) {
 		}
 	}
 	for _, name := range []string{"a\tb", "\xff", strings.Repeat("g", 129)} {
-		refuses("Group", queue.ErrInvalidName, func() error { return errOf(s.Store.Enqueue(s.ctx, mail, message("a", group(name)))) })
-		refuses("Group", queue.ErrInvalidName, func() error { return s.Store.Pause(s.ctx, mail, queue.PauseOptions{Group: name}) })
-		refuses("Group", queue.ErrInvalidName, func() error { return s.Store.Resume(s.ctx, mail, queue.ResumeOptions{Group: name}) })
+		refuses("Group", queue.ErrInvalid, func() error { return errOf(s.Store.Enqueue(s.ctx, mail, message("a", group(name)))) })
+		refuses("Group", queue.ErrInvalid, func() error { return s.Store.Pause(s.ctx, mail, queue.PauseOptions{Group: name}) })
+		refuses("Group", queue.ErrInvalid, func() error { return s.Store.Resume(s.ctx, mail, queue.ResumeOptions{Group: name}) })
 	}
 	for field, settings := range map[string]queue.ConfigureOptions{
 		"GroupConcurrency": {GroupConcurrency: new(-1)},

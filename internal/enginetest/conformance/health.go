@@ -150,7 +150,7 @@ func healthOptions(s *fixture) {
 	got, _ := s.findings(queue.HealthOptions{MaxWait: 24 * time.Hour})
 	equal(s, "findings", got, "warning overdue_leases desk")
 	s.is(errOf(s.Store.Health(s.ctx, queue.HealthOptions{MaxWait: -1})), queue.ErrInvalid)
-	s.is(errOf(s.Store.Health(s.ctx, queue.HealthOptions{Queues: []string{"a//b"}})), queue.ErrInvalidName)
+	s.is(errOf(s.Store.Health(s.ctx, queue.HealthOptions{Queues: []string{"a//b"}})), queue.ErrInvalid)
 }
 
 // wantBlocker checks the newest generation of an ID.

@@ -141,7 +141,7 @@ func settingsSeparate(s *fixture) {
 		s.must(s.Store.Configure(s.ctx, mail, o))
 		check("aside")
 	}
-	s.is(s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{Concurrency: new(7), FailedNamespace: new("a/")}), queue.ErrInvalidName)
+	s.is(s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{Concurrency: new(7), FailedNamespace: new("a/")}), queue.ErrInvalid)
 	check("aside")
 	s.must(s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{Retention: new(time.Duration), Rate: &queue.Rate{}, FailedNamespace: new("")}))
 	want.Retention = 0

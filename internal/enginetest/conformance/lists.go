@@ -174,13 +174,13 @@ func listsRefused(s *fixture) {
 		s.is(err, queue.ErrInvalid)
 	}
 	_, err := s.Store.Peek(s.ctx, "a//b", 1)
-	s.is(err, queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
 	_, err = s.Store.List(s.ctx, "a//b", queue.ListOptions{})
-	s.is(err, queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
 	_, err = s.Store.Show(s.ctx, mail, "a/b")
-	s.is(err, queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
 	_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: "a//b"}, queue.ListOptions{})
-	s.is(err, queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
 }
 
 func listFiltered(s *fixture) {

@@ -136,7 +136,7 @@ func loadOlder(s *fixture) {
 }
 
 func loadNames(s *fixture) {
-	s.cannotLoad("a//b", "a", queue.ErrInvalidName)
-	s.cannotLoad(mail, "", queue.ErrInvalidName)
-	s.cannotLoad(mail, ".a", queue.ErrInvalidName)
+	s.cannotLoad("a//b", "a", queue.ErrInvalid)
+	s.cannotLoad(mail, "", queue.ErrInvalid)
+	s.cannotLoad(mail, ".a", queue.ErrInvalid)
 }

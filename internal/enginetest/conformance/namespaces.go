@@ -159,18 +159,18 @@ func namespacesAll(s *fixture) {
 
 func namespacesRefused(s *fixture) {
 	for _, space := range []string{"a//b", "/", "bad/", "..", "x/status"} {
-		s.refuses(queue.ErrInvalidName, func() error {
+		s.refuses(queue.ErrInvalid, func() error {
 			return s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{FailedNamespace: new(space)})
 		})
 		f := queue.FailedFilter{Namespace: space}
 		_, err := s.Store.LookupFailed(s.ctx, "a", f)
-		s.is(err, queue.ErrInvalidName)
-		s.is(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Namespace: space}), queue.ErrInvalidName)
-		s.is(byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{Namespace: space}), queue.ErrInvalidName)
+		s.is(err, queue.ErrInvalid)
+		s.is(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Namespace: space}), queue.ErrInvalid)
+		s.is(byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{Namespace: space}), queue.ErrInvalid)
 		_, err = s.Store.ListFailed(s.ctx, f, queue.ListOptions{})
-		s.is(err, queue.ErrInvalidName)
+		s.is(err, queue.ErrInvalid)
 	}
-	s.refuses(queue.ErrInvalidName, func() error {
+	s.refuses(queue.ErrInvalid, func() error {
 		return s.Store.Configure(s.ctx, "mail/ack", queue.ConfigureOptions{FailedNamespace: new("bad")})
 	})
 }

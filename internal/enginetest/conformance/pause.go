@@ -87,8 +87,8 @@ func pauseUnknown(s *fixture) {
 	s.takes(mail, 5, "")
 	s.resume(mail)
 	s.takes(mail, 5, "a")
-	s.refuses(queue.ErrInvalidName, func() error { return s.Store.Pause(s.ctx, "a/", queue.PauseOptions{}) })
-	s.refuses(queue.ErrInvalidName, func() error { return s.Store.Resume(s.ctx, "a/", queue.ResumeOptions{}) })
+	s.refuses(queue.ErrInvalid, func() error { return s.Store.Pause(s.ctx, "a/", queue.PauseOptions{}) })
+	s.refuses(queue.ErrInvalid, func() error { return s.Store.Resume(s.ctx, "a/", queue.ResumeOptions{}) })
 }
 
 func pauseOutlives(s *fixture) {

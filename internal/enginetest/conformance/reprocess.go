@@ -66,7 +66,7 @@ func failedByQueueAndID(s *fixture) {
 	byID := queue.Ref{Queue: mail, ID: "a"}
 	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, byID) })
 	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Purge(s.ctx, byID) })
-	s.is(s.Store.Purge(s.ctx, queue.Ref{ID: "a"}), queue.ErrInvalidName)
+	s.is(s.Store.Purge(s.ctx, queue.Ref{ID: "a"}), queue.ErrInvalid)
 
 	first := failIn(mail)
 	s.must(s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{FailedNamespace: new("aside")}))

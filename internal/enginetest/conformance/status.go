@@ -97,5 +97,5 @@ func statusRevision(s *fixture) {
 
 func statusRefused(s *fixture) {
 	_, err := s.Store.Status(s.ctx, queue.StatusOptions{Queues: []string{mail, "a//b"}})
-	s.is(err, queue.ErrInvalidName)
+	s.is(err, queue.ErrInvalid)
 }

@@ -131,14 +131,14 @@ func TestRefusals(t *testing.T) {
 		status     int
 		code       string
 	}{
-		"a bad queue":             {"/v1/enqueue", `{"queue":"a//b","payload":1}`, 400, "invalid_name"},
+		"a bad queue":             {"/v1/enqueue", `{"queue":"a//b","payload":1}`, 400, "invalid"},
 		"a bad payload":           {"/v1/enqueue", "{\"queue\":\"a\",\"payload\":\"\xff\"}", 400, "invalid_payload"},
 		"invalid if_exists":       {"/v1/enqueue", `{"queue":"a","payload":1,"if_exists":"x"}`, 400, "invalid"},
 		"duplicate ID":            {"/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`, 409, "duplicate"},
 		"a bad receipt":           {"/v1/ack", `{"receipt":"x"}`, 400, "invalid_receipt"},
 		"a leased message":        {"/v1/load", `{"queue":"mail","id":"a","lease_ms":1}`, 409, "leased"},
 		"an unknown message":      {"/v1/load", `{"queue":"mail","id":"b","lease_ms":1}`, 404, "not_found"},
-		"a name and an ID":        {"/v1/purge", `{"failed_name":"a","queue":"mail","id":"a"}`, 400, "bad_request"},
+		"a name and an ID":        {"/v1/purge", `{"failed_name":"a","queue":"mail","id":"a"}`, 400, "invalid"},
 		"an unknown failure":      {"/v1/purge", `{"failed_name":"a"}`, 404, "not_failed"},
 		"another store's receipt": {"/v1/ack", `{"receipt":"other:mail:a:` + d.Generation + `:1"}`, 400, "invalid_receipt"},
 	} {

@@ -12,7 +12,9 @@ import (
 	"strconv"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/wire"
+	"example.com/holdfast/queue"
 )
 
 // decodeBody decodes a request's JSON object into v, a pointer to a struct.
@@ -28,7 +30,7 @@ func decodeBody(w http.ResponseWriter, r *http.Request, limit int64, v any) erro
 	var long *http.MaxBytesError
 	switch {
 	case errors.As(err, &long):
-		return &serverError{"body_too_large", "the request body is larger than " + strconv.FormatInt(limit, 10) + " bytes"}
+		return rules.Subclass("the request body is larger than "+strconv.FormatInt(limit, 10)+" bytes", queue.ErrTooLarge)
 	case err != nil:
 		return badf("the request body is incomplete")
 	}

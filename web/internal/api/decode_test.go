@@ -54,7 +54,7 @@ func TestInvalidBodies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, body := s.post(c.path, c.body)
-			if l := refused(t, status, body, http.StatusBadRequest, "bad_request"); !strings.Contains("!"+l.Error, c.want) {
+			if l := refused(t, status, body, http.StatusBadRequest, "invalid"); !strings.Contains("!"+l.Error, c.want) {
 				t.Errorf("got %q, want %q in it", l.Error, c.want)
 			}
 		})
@@ -77,7 +77,7 @@ func TestInvalidQueries(t *testing.T) {
 		"/v1/message?queue=a%zz&id=b":     "query",
 	} {
 		status, body := s.get(path)
-		if l := refused(t, status, body, http.StatusBadRequest, "bad_request"); !strings.Contains(l.Error, want) {
+		if l := refused(t, status, body, http.StatusBadRequest, "invalid"); !strings.Contains(l.Error, want) {
 			t.Errorf("%s: got %q, want it to contain %q", path, l.Error, want)
 		}
 	}
@@ -90,7 +90,7 @@ func TestMediaTypeAndSize(t *testing.T) {
 	status, body := s.send(r)
 	refused(t, status, body, http.StatusUnsupportedMediaType, "media_type")
 	status, body = s.post("/v1/ack", `{"receipt":"`+strings.Repeat("x", smallBody)+`"}`)
-	refused(t, status, body, http.StatusRequestEntityTooLarge, "body_too_large")
+	refused(t, status, body, http.StatusRequestEntityTooLarge, "too_large")
 	status, body = s.post("/v1/enqueue", `{"queue":"mail","payload":"`+strings.Repeat("x", 16<<20)+`"}`)
 	refused(t, status, body, http.StatusRequestEntityTooLarge, "too_large")
 }

@@ -19,13 +19,10 @@ import (
 var ownCodes = map[string]int{
 	"unauthorized":   http.StatusUnauthorized,
 	"forbidden":      http.StatusForbidden,
-	"cross_origin":   http.StatusForbidden,
 	"no_route":       http.StatusNotFound,
 	"no_selection":   http.StatusNotFound,
 	"method":         http.StatusMethodNotAllowed,
 	"media_type":     http.StatusUnsupportedMediaType,
-	"body_too_large": http.StatusRequestEntityTooLarge,
-	"bad_request":    http.StatusBadRequest,
 	"too_many_waits": http.StatusServiceUnavailable,
 }
 
@@ -69,9 +66,6 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 	var own *serverError
 	if errors.As(err, &own) {
 		return errorLine{Error: own.text, Code: own.code}, ownCodes[own.code]
-	}
-	if errors.As(err, new(wire.Error)) {
-		return errorLine{Error: err.Error(), Code: "bad_request"}, ownCodes["bad_request"]
 	}
 	text, field := wire.Reword(err)
 	if stale, ok := errors.AsType[wire.StaleLock](err); ok {

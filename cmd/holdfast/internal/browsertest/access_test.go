@@ -156,7 +156,7 @@ func testMounted(p *page) {
 	other := newTab(p.t, p.ctx)
 	other.open(evil.URL)
 	eval[any](other, `document.forms[0].submit()`)
-	other.see("body", "cross_origin")
+	other.see("body", "cross-origin")
 
 	p.call("Network.clearBrowserCookies", map[string]any{})
 	p.press("r")

@@ -31,7 +31,7 @@ func TestRefusedNamesNameTheRule(t *testing.T) {
 		{"", "m", "empty"},
 		{"a/../b", "m", "begin with a dot"},
 	} {
-		got := s.Refused(clierr.ExitUsage, "invalid_name", "enqueue", try.queue, "1", "--id", try.id)
+		got := s.Refused(clierr.ExitUsage, "invalid", "enqueue", try.queue, "1", "--id", try.id)
 		if !strings.Contains(got.Err, try.rule) {
 			// In JSON the quotes of the rule are escaped.
 			if !strings.Contains(clitest.Decode[session.ErrorLine](t, got.Err).Error, try.rule) {
@@ -57,20 +57,20 @@ func TestInvalidNamesAreRefused(t *testing.T) {
 		code string
 		args []string
 	}{
-		{"invalid_name", []string{"enqueue", "chat", "1", "--key", "a\nb"}},
-		{"invalid_name", []string{"enqueue", "chat", "1", "--key", long}},
+		{"invalid", []string{"enqueue", "chat", "1", "--key", "a\nb"}},
+		{"invalid", []string{"enqueue", "chat", "1", "--key", long}},
 		{"invalid", []string{"enqueue", "chat", "1", "--at", "1969-12-31T23:59:59Z"}},
 		{"too_large", []string{"cursor", "chat", "--set", long}},
 		{"invalid", []string{"cursor", "chat", "--set", "\xff"}},
-		{"invalid_name", []string{"cursor", "status"}},
-		{"invalid_name", []string{"reap", "a", "status"}},
-		{"invalid_name", []string{"wait", "a", "status"}},
-		{"invalid_name", []string{"ls", "status", "--overdue"}},
-		{"invalid_name", []string{"outcome", "a", "x.", "--wait"}},
-		{"invalid_name", []string{"set", "--queue", "status"}},
-		{"invalid_name", []string{"set", "--queue", "a", "failed_namespace=a/"}},
-		{"invalid_name", []string{"reprocess", "--all", "--queue", "status"}},
-		{"invalid_name", []string{"reprocess", "m", "--namespace", ".x"}},
+		{"invalid", []string{"cursor", "status"}},
+		{"invalid", []string{"reap", "a", "status"}},
+		{"invalid", []string{"wait", "a", "status"}},
+		{"invalid", []string{"ls", "status", "--overdue"}},
+		{"invalid", []string{"outcome", "a", "x.", "--wait"}},
+		{"invalid", []string{"set", "--queue", "status"}},
+		{"invalid", []string{"set", "--queue", "a", "failed_namespace=a/"}},
+		{"invalid", []string{"reprocess", "--all", "--queue", "status"}},
+		{"invalid", []string{"reprocess", "m", "--namespace", ".x"}},
 	} {
 		s.Refused(clierr.ExitUsage, try.code, try.args...)
 	}

@@ -110,9 +110,9 @@ func (d Driver) testInsideTransaction(t *testing.T) {
 		must(t, errOf(s.EnqueueTx(ctx, tx, queue.EnqueueChange{Queue: "q", Message: message("b")})))
 		read := make(chan error)
 		go func() { read <- errOf(impatient.Status(ctx, queue.StatusOptions{})) }()
-		wantError(t, errOf(impatient.Enqueue(ctx, "q", message("c"))), sqlite.ErrBusy)
+		wantError(t, errOf(impatient.Enqueue(ctx, "q", message("c"))), queue.ErrUnavailable)
 		if err := <-read; conns == 1 {
-			wantError(t, err, sqlite.ErrBusy)
+			wantError(t, err, queue.ErrUnavailable)
 		} else {
 			must(t, errOf(s.Status(ctx, queue.StatusOptions{}))) // a writer does not block reads
 		}

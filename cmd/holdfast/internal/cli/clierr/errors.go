@@ -33,6 +33,7 @@ var (
 	ErrFaults    = errors.New("the store has faults")
 	ErrDemo      = errors.New("the demo failed")
 	ErrDeclined  = errors.New("not confirmed")
+	ErrOverlap   = errors.New("the source overlaps a store")
 	errNothing   = errors.New("nothing to do")
 	ErrTimedOut  = errors.New("timed out")
 

@@ -40,25 +40,27 @@ func (k Kind) FileOnly() bool {
 const FallbackCommand = "holdfast status {store}"
 
 // Kinds lists every sentinel, most specific first. The first match wins, and
-// IOKind is the default.
+// IOKind is the default. Errors share a code unless a caller can act on them
+// differently, but each has its own suggested command.
 var Kinds = []Kind{
 	{ErrUsage, "usage", ExitUsage, "{command} --help"},
-	{server.ErrAddress, "address", ExitUsage, "{command} --help"},
-	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} {store}"},
-	{ErrDemo, "demo", ExitOperator, "holdfast demo --keep"},
+	{server.ErrAddress, "usage", ExitUsage, "{command} --help"},
+	{ErrAmbiguous, "usage", ExitUsage, "holdfast ls {queue} {store}"},
+	{ErrDemo, "check_failed", ExitOperator, "holdfast demo --keep"},
 	{ErrFaults, "faults", ExitOperator, ""},
 	{ErrDamagedPayloads, "damaged_payload", ExitOperator, "holdfast health {queue} {store}"},
-	{ErrUnsuitableDir, "unsuitable_dir", ExitOperator, "df {dir}"},
-	{ErrKillTest, "kill_test", ExitOperator, "holdfast version --json"},
-	{ErrPowerTest, "power_test", ExitOperator, "holdfast doctor {store}"},
-	{ErrNoPowerCut, "no_power_cut", ExitNothing, "rm -r {dir}/holdfast-power-test"},
-	{ErrNoPowerTest, "no_power_test", ExitNothing, "holdfast doctor --power-test prepare {store}"},
-	{ErrPowerTestExists, "power_test_exists", ExitRefused, "holdfast doctor --power-test check {store}"},
-	{ErrPowerTestRunning, "power_test_running", ExitRefused, ""}, // the message has the remedy
-	{ErrPowerMemory, "power_test_in_memory", ExitRefused, "df {dir}"},
-	{ErrJournal, "journal", ExitRefused, "{command} --help"},
-	{ErrNoDirectory, "no_directory", ExitRefused, "mkdir -m 700 -p {dir}"},
-	{ErrDeclined, "declined", ExitRefused, ""},
+	{ErrUnsuitableDir, "check_failed", ExitOperator, "df {dir}"},
+	{ErrKillTest, "check_failed", ExitOperator, "holdfast version --json"},
+	{ErrPowerTest, "check_failed", ExitOperator, "holdfast doctor {store}"},
+	{ErrNoPowerCut, "nothing", ExitNothing, "rm -r {dir}/holdfast-power-test"},
+	{ErrNoPowerTest, "nothing", ExitNothing, "holdfast doctor --power-test prepare {store}"},
+	{ErrPowerTestExists, "refused", ExitRefused, "holdfast doctor --power-test check {store}"},
+	{ErrPowerTestRunning, "refused", ExitRefused, ""}, // the message has the remedy
+	{ErrPowerMemory, "refused", ExitRefused, "df {dir}"},
+	{ErrJournal, "refused", ExitRefused, "{command} --help"},
+	{ErrNoDirectory, "refused", ExitRefused, "mkdir -m 700 -p {dir}"},
+	{ErrOverlap, "refused", ExitRefused, "{command} --help"},
+	{ErrDeclined, "refused", ExitRefused, ""},
 	{ErrEmpty, "empty", ExitNothing, "holdfast status {queue} {store}"},
 	{errNothing, "nothing", ExitNothing, FallbackCommand},
 	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} {store}"},
@@ -70,30 +72,21 @@ var Kinds = []Kind{
 
 	// Import errors precede the errors they wrap. Package copycmd overrides most
 	// of these commands.
-	{migrate.ErrSourceNotStopped, "v1_not_stopped", ExitUsage, "{command} --help"},
 	{migrate.ErrLocked, "v1_locked", ExitOperator, "{command} --help"},
-	{migrate.ErrAmbiguous, "v1_ambiguous", ExitOperator, "{command} --help"},
 	{migrate.ErrUnimportable, "unimportable", ExitUsage, "{command} --help"},
-	{migrate.ErrTaken, "ids_taken", ExitRefused, "holdfast ls {queue} {store}"},
 	{migrate.ErrOtherImport, "other_import", ExitRefused, FallbackCommand},
 	{migrate.ErrClosedSource, "closed_source", ExitRefused, "holdfast status {queue} {store}"},
-	{migrate.ErrOtherRole, "other_role", ExitRefused, "{command} --help"},
-	{migrate.ErrFailedTaken, "failed_taken", ExitRefused, "{command} --help"},
-	{migrate.ErrSwapped, "swapped", ExitUsage, "{command} --help"},
-	{migrate.ErrInStore, "in_store", ExitRefused, "{command} --help"},
-	{migrate.ErrEmptySource, "v1_empty", ExitNothing, "{command} --help"},
-	{migrate.ErrMarker, "marker", ExitOperator, FallbackCommand},
+	{migrate.ErrEmptySource, "nothing", ExitNothing, "{command} --help"},
 	{migrate.ErrSourceChanged, "v1_changed", ExitOperator, "{command} --help"},
-	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},
+	{migrate.ErrNoImport, "nothing", ExitNothing, FallbackCommand},
 	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
 
 	{transfer.ErrBackup, "bad_backup", ExitRefused, ""}, // only another backup helps
 	{transfer.ErrSourceChanged, "source_changed", ExitRefused, ""},
 	{transfer.ErrInUse, "source_in_use", ExitRefused, ""},
 	{transfer.ErrMismatch, "copy_mismatch", ExitOperator, ""},
-	{transfer.ErrOpenImport, "importing", ExitRefused, ""},
 	{transfer.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover {store}"},
-	{core.ErrMarker, "copy_conflict", ExitRefused, ""},
+	{core.ErrMarker, "refused", ExitRefused, ""},
 
 	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover {store}"},
 	{queue.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
@@ -104,7 +97,7 @@ var Kinds = []Kind{
 	{queue.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
 	{queue.ErrVersion, "version", ExitOperator, "holdfast version"},
 	{queue.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
-	{core.ErrCopying, "copying", ExitOperator, ""},
+	{core.ErrCopying, "needs_operator", ExitOperator, ""},
 	{queue.ErrReplaced, "replaced", ExitOperator, FallbackCommand},
 
 	{queue.ErrDenied, "denied", ExitOperator, ""},
@@ -116,9 +109,8 @@ var Kinds = []Kind{
 	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect {store}"},
 	{queue.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
 	{queue.ErrImporting, "importing", ExitRefused, "holdfast status {queue} {store}"},
-	{core.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} {store}"},
+	{core.ErrNotImporting, "refused", ExitRefused, "holdfast status {queue} {store}"},
 
-	{queue.ErrInvalidName, "invalid_name", ExitUsage, "{command} --help"},
 	{queue.ErrInvalidPayload, "invalid_payload", ExitUsage, "{command} --help"},
 	{queue.ErrInvalidReceipt, "invalid_receipt", ExitUsage, "holdfast ls {queue} {store}"},
 	{queue.ErrTooLarge, "too_large", ExitUsage, "{command} --help"},
@@ -135,8 +127,6 @@ var Kinds = []Kind{
 
 	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} {store}"},
 	{queue.ErrGone, "gone", ExitRefused, "holdfast status {queue} {store}"},
-	{queue.ErrLost, "lost", ExitRefused, "holdfast status {queue} {store}"},
-	{queue.ErrMigrated, "migrated", ExitRefused, "holdfast status {queue} {store}"},
 
 	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name} --namespace {namespace} {store}"},
 	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls --namespace {namespace} {store}"},
@@ -153,17 +143,14 @@ var Kinds = []Kind{
 	{v1.ErrPathMismatch, "v1_path_mismatch", ExitOperator, FallbackCommand},
 	{v1.ErrNotFile, "v1_not_file", ExitOperator, FallbackCommand},
 	{v1.ErrChanged, "v1_changed", ExitOperator, FallbackCommand},
-	{v1.ErrMigration, "v1_migration", ExitUsage, "{command} --help"},
-	{v1.ErrSettled, "v1_settled", ExitRefused, FallbackCommand},
 	{v1.ErrUncertain, "v1_uncertain", ExitIO, FallbackCommand},
-	{v1.ErrImported, "v1_imported", ExitRefused, FallbackCommand},
+	{v1.ErrImported, "refused", ExitRefused, FallbackCommand},
 	{v1.ErrAlreadyExists, "v1_already_exists", ExitRefused, FallbackCommand},
-	{v1.ErrNoFailedDir, "v1_no_failed_dir", ExitUsage, "{command} --help"},
 	{v1.ErrInvalidPath, "v1_invalid_path", ExitUsage, "{command} --help"},
-	{v1.ErrInvalidJSON, "v1_invalid_json", ExitUsage, "{command} --help"},
+	{v1.ErrInvalidJSON, "invalid_payload", ExitUsage, "{command} --help"},
 	{v1.ErrTooLarge, "v1_too_large", ExitUsage, "{command} --help"},
-	{v1.ErrOptions, "v1_options", ExitUsage, "{command} --help"},
-	{v1.ErrNotFound, "v1_not_found", ExitNothing, FallbackCommand},
+	{v1.ErrOptions, "invalid", ExitUsage, "{command} --help"},
+	{v1.ErrNotFound, "nothing", ExitNothing, FallbackCommand},
 
 	{queue.ErrNeedsOperator, "needs_operator", ExitOperator, FallbackCommand},
 	{queue.ErrClosed, "closed", ExitIO, FallbackCommand},

@@ -35,7 +35,7 @@ func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
 		exit int
 	}{
 		{Usagef("x"), "usage", 2},
-		{fmt.Errorf("x: %w", server.ErrAddress), "address", 2},
+		{fmt.Errorf("x: %w", server.ErrAddress), "usage", 2},
 		{Nothingf("x"), "nothing", 1},
 		{&queue.UpdateError{Err: queue.ErrFull}, "full", 5},
 		{&queue.BatchError{Refused: []queue.Refusal{{Err: queue.ErrDuplicate}}}, "duplicate", 5},
@@ -46,16 +46,13 @@ func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
 		{&queue.CorruptError{Err: queue.ErrVersion}, "version", 3},
 		{&filestore.ImportingError{}, "importing", 5},
 		{&migrate.LocksError{}, "v1_locked", 3},
-		{&migrate.RecordsError{}, "v1_ambiguous", 3},
+		{&migrate.RecordsError{}, "v1_path_mismatch", 3},
 		{&migrate.ProblemsError{What: migrate.ErrUnimportable, Problems: []migrate.Problem{{Err: queue.ErrTooLarge}}}, "unimportable", 2},
-		{&migrate.ProblemsError{What: migrate.ErrTaken, Problems: []migrate.Problem{{Err: queue.ErrDuplicate}}}, "ids_taken", 5},
+		{&migrate.ProblemsError{What: errors.New("taken"), Problems: []migrate.Problem{{Err: queue.ErrDuplicate}}}, "duplicate", 5},
 		{&migrate.MarkerError{What: migrate.ErrOtherImport}, "other_import", 5},
 		{&migrate.MarkerError{What: migrate.ErrClosedSource}, "closed_source", 5},
-		{&migrate.MarkerError{What: migrate.ErrOtherRole}, "other_role", 5},
-		{&migrate.MarkerError{What: migrate.ErrFailedTaken}, "failed_taken", 5},
-		{&migrate.DirectoryError{What: migrate.ErrSwapped}, "swapped", 2},
-		{&migrate.DirectoryError{What: migrate.ErrInStore}, "in_store", 5},
-		{&migrate.DirectoryError{What: migrate.ErrEmptySource}, "v1_empty", 1},
+		{&migrate.DirectoryError{What: queue.ErrInvalid, Swapped: true}, "invalid", 2},
+		{&migrate.DirectoryError{What: migrate.ErrEmptySource}, "nothing", 1},
 		{&migrate.ProblemsError{What: migrate.ErrSourceChanged, Problems: []migrate.Problem{{Err: v1.ErrNotFound}}}, "v1_changed", 3},
 		{&migrate.MarkerError{What: migrate.ErrNotClosed}, "not_closed", 5},
 		{&v1.Error{What: v1.ErrSourceBusy}, "v1_busy", 5},
@@ -74,6 +71,10 @@ func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
 	}
 }
 
+// goOnly lists the sentinels that no command returns. ErrLost always comes with
+// ErrStale or ErrGone.
+var goOnly = []string{"queue.ErrLost", "queue.ErrMigrated", "v1.ErrMigration", "v1.ErrSettled"}
+
 func TestEverySentinelHasACode(t *testing.T) {
 	table, err := os.ReadFile("kinds.go")
 	if err != nil {
@@ -91,7 +92,7 @@ func TestEverySentinelHasACode(t *testing.T) {
 			}
 			for _, name := range sentinels(t, file) {
 				found++
-				if !regexp.MustCompile(`\b(` + pkg + `)\.` + name + `\b`).Match(table) {
+				if !slices.Contains(goOnly, pkg+"."+name) && !regexp.MustCompile(`\b(`+pkg+`)\.`+name+`\b`).Match(table) {
 					t.Errorf("%s.%s has no entry in kinds", pkg, name)
 				}
 			}
@@ -182,7 +183,7 @@ func errorWith(code string) error {
 		return &holdfast.StaleLockError{}
 	}
 	for _, k := range slices.Backward(Kinds) {
-		if k.Code == code {
+		if k.Code == code && k.Err != v1.ErrInvalidJSON && k.Err != v1.ErrOptions {
 			return k.Err
 		}
 	}

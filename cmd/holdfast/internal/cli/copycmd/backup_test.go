@@ -68,7 +68,7 @@ func TestBackupAndRestore(t *testing.T) {
 	fresh.Refused(clierr.ExitRefused, "bad_backup", "restore", other)
 	fresh.Refused(clierr.ExitOperator, "no_store", "status")
 	fresh.Refused(clierr.ExitRefused, "bad_backup", "restore", short)
-	fresh.Refused(clierr.ExitOperator, "copying", "status")
+	fresh.Refused(clierr.ExitOperator, "needs_operator", "status")
 	if text := fresh.Must("restore", file); !strings.Contains(text, "2 pending") || !strings.Contains(text, "delivered again") {
 		t.Errorf("text output: %q", text)
 	}

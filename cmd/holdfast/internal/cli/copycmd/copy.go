@@ -171,7 +171,7 @@ type remedy struct {
 var copyRemedies = append([]remedy{
 	{transfer.ErrSourceChanged, "stop all clients of the source, then run the command again with --restart"},
 	{transfer.ErrMismatch, "the destination is not usable; run the command again with --restart"},
-	{transfer.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
+	{queue.ErrImporting, "finish or abandon it with holdfast import-v1, then copy again"},
 	{core.ErrMarker, "if another copy is running, let it finish"},
 	{queue.ErrDamaged, skipAdvice},
 	{queue.ErrNoStore, "check the URL"},

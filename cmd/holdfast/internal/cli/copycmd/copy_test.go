@@ -170,8 +170,8 @@ func TestKillAndResume(t *testing.T) {
 					t.Logf("finished before the kill while %s", phase)
 					break
 				}
-				f.Refused(clierr.ExitOperator, "copying", "status", "--store", f.to)
-				f.Refused(clierr.ExitOperator, "copying", "verify", "--store", f.to)
+				f.Refused(clierr.ExitOperator, "needs_operator", "status", "--store", f.to)
+				f.Refused(clierr.ExitOperator, "needs_operator", "verify", "--store", f.to)
 			}
 			r := clitest.Decode[transfer.Report](t, f.copy(0, "", "--all-stopped", "--json").Out)
 			if r.Pending != messages || r.AlreadyCopied != finished || r.Resumed == finished {

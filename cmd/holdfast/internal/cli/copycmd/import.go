@@ -142,7 +142,8 @@ func checkImport(sess *session.Session, c *options, given func(string) bool) err
 	if !c.sourceStopped && modes == 0 {
 		preview := *c
 		preview.dryRun = true
-		return clierr.With(fmt.Errorf("%w with --all-stopped, or start with a dry run", migrate.ErrSourceNotStopped),
+		return clierr.With(clierr.Usagef("old programs may still be using the directory; stop them, disable their restart, and confirm "+
+			"with --all-stopped, or start with a dry run"),
 			clierr.Details{Queue: c.queue, Run: repeatCommand(sess, &preview)})
 	}
 	return nil

@@ -41,9 +41,7 @@ func repeatCommand(sess *session.Session, c *options, moreLocks ...string) strin
 
 // sourceErrors concern the v1 directory rather than the store.
 var sourceErrors = []error{
-	migrate.ErrLocked, migrate.ErrAmbiguous, migrate.ErrUnimportable, migrate.ErrOtherImport, migrate.ErrClosedSource, migrate.ErrMarker,
-	migrate.ErrSourceChanged, migrate.ErrNoImport, migrate.ErrNotClosed, migrate.ErrOtherRole, migrate.ErrFailedTaken, migrate.ErrSwapped,
-	migrate.ErrInStore, migrate.ErrEmptySource,
+	migrate.ErrLocked, migrate.ErrUnimportable, migrate.ErrSourceChanged, migrate.ErrNoImport, v1.ErrPathMismatch,
 }
 
 func hinted(err error, more string) error { return fmt.Errorf("%w; %s", err, more) }
@@ -69,7 +67,9 @@ func explainError(sess *session.Session, c *options, err error) error {
 	}
 	f := clierr.Details{Queue: c.queue}
 	var file *v1.Error
-	if k := clierr.KindOf(err); slices.Contains(sourceErrors, k.Err) || errors.As(err, &file) {
+	var dir *migrate.DirectoryError
+	inSource := errors.As(err, &file) || errors.As(err, &dir)
+	if inSource || slices.Contains(sourceErrors, clierr.KindOf(err).Err) {
 		f.Path = c.from
 	}
 	var source *v1.SourceError
@@ -99,15 +99,15 @@ func explainError(sess *session.Session, c *options, err error) error {
 		f.Run = repeatCommand(sess, &other)
 	case errors.Is(err, migrate.ErrSourceChanged):
 		f.Run = commandLine(sess, c, "--abandon")
-	case errors.Is(err, migrate.ErrMarker):
+	case errors.Is(err, queue.ErrNeedsOperator) && file != nil && filepath.Base(file.File) == v1.MarkerFile:
 		f.Run = sess.Suggest("ls -l %s", markerFiles(c.from, c.failed))
 	case marked:
 		f.Queue = where.Queue
 		f.Path = where.Dir
 		err = explainMarker(sess, c, err, where, &f)
-	case errors.Is(err, migrate.ErrTaken):
+	case errors.Is(err, queue.ErrDuplicate), errors.Is(err, queue.ErrFailedExists):
 		err = explainTaken(sess, err, &f)
-	case errors.Is(err, migrate.ErrSwapped):
+	case dir != nil && dir.Swapped:
 		other := *c
 		other.from = c.failed
 		other.failed = c.from
@@ -115,6 +115,8 @@ func explainError(sess *session.Session, c *options, err error) error {
 		f.Run = repeatCommand(sess, &other)
 	case errors.Is(err, migrate.ErrEmptySource):
 		f.Run = sess.Suggest("ls -la %s", c.from)
+	case dir != nil: // it overlaps a store
+		err = clierr.Wrapf(clierr.ErrOverlap, "%v", err)
 	case errors.Is(err, v1.ErrNoDirectory) && file != nil && c.abandon && file.File == c.from:
 		f.Path = file.File
 		err = hinted(c.missingDirectory(file.File, err), "if the directory is lost, omit --from")

@@ -57,14 +57,14 @@ func TestImportRoles(t *testing.T) {
 	shared := append(cmd(second, failed, "news"), stopped)
 	withoutFailed := []string{"import-v1", "--from", second, "--queue", "news", "--dry-run"}
 	wantHint(s, "; run: "+suggested(withoutFailed[:5], "--dry-run"), clierr.ExitRefused, shared...)
-	s.Refused(clierr.ExitRefused, "failed_taken", shared...)
+	s.Refused(clierr.ExitRefused, "other_import", shared...)
 	if got := s.Must(withoutFailed...); !strings.Contains(got, "--failed") {
 		t.Errorf("no warning about failed entries: %q", got)
 	}
 	wantHint(s, "--failed",
 		clierr.ExitRefused, "import-v1", "--from", failed, "--queue", "news", stopped)
-	s.Refused(clierr.ExitRefused, "other_role", append(cmd(second, from, "news"), stopped)...)
-	s.Refused(clierr.ExitRefused, "in_store", append(cmd(s.Dir, failed, "news"), stopped)...)
+	s.Refused(clierr.ExitRefused, "other_import", append(cmd(second, from, "news"), stopped)...)
+	s.Refused(clierr.ExitRefused, "refused", append(cmd(s.Dir, failed, "news"), stopped)...)
 
 	above := filepath.Join(t.TempDir(), "above")
 	inner := &clitest.Runner{T: t, Dir: filepath.Join(above, "deep", "er", "store")}

@@ -18,17 +18,18 @@ import (
 func explainMarker(sess *session.Session, c *options, err error, where *migrate.MarkerError, f *clierr.Details) error {
 	original := *c
 	original.queue = where.Queue
+	failedTaken := where.GivenAsFailed && where.ImportedAsFailed
 	switch {
 	case where.NotInStore:
 		return explainRestored(sess, err, where, f)
-	case errors.Is(err, migrate.ErrFailedTaken) && (c.abandon || c.remove):
+	case failedTaken && (c.abandon || c.remove):
 		f.Advice = "omit --failed"
-	case errors.Is(err, migrate.ErrFailedTaken):
+	case failedTaken:
 		preview := *c
 		preview.failed = ""
 		preview.dryRun = true
 		f.Run = repeatCommand(sess, &preview)
-	case errors.Is(err, migrate.ErrOtherRole):
+	case where.GivenAsFailed != where.ImportedAsFailed:
 		f.Advice = "pass the queue directory as --from and its failed directory as --failed"
 	case where.OtherStore && errors.Is(err, migrate.ErrClosedSource):
 		f.Advice = "its messages are in that store, so pass it as --dir"

@@ -140,20 +140,20 @@ func TestImportRefusals(t *testing.T) {
 		run   string // {cmd}: import-v1 with the same directory and queue
 		out   string // what stdout begins with
 	}{
-		"not confirmed": {map[string]string{"q/a.json": "1"}, []string{}, clierr.ExitUsage, "v1_not_stopped", "{cmd} --dry-run --dir {dir}", ""},
+		"not confirmed": {map[string]string{"q/a.json": "1"}, []string{}, clierr.ExitUsage, "usage", "{cmd} --dry-run --dir {dir}", ""},
 		"no directory":  {nil, []string{stopped, "--failed", "/nonexistent"}, clierr.ExitOperator, "v1_no_directory", "ls -la /", ""},
 		"a lock": {map[string]string{"q/" + clitest.ImportLock: clitest.ImportOldLock}, []string{stopped}, clierr.ExitOperator, "v1_locked",
 			"{cmd} " + stopped + " --remove-lock " + clitest.ImportLock + " --dir {dir}", clitest.ImportLock + ", owner me, "},
-		"a record": {map[string]string{"q/.fs-safe-retirements/x.json/entry": "1"}, []string{stopped}, clierr.ExitOperator, "v1_ambiguous",
+		"a record": {map[string]string{"q/.fs-safe-retirements/x.json/entry": "1"}, []string{stopped}, clierr.ExitOperator, "v1_path_mismatch",
 			"ls -laR {from}/.fs-safe-retirements", ".fs-safe-retirements/x.json:"},
 		"a bad entry": {map[string]string{"q/x.json": "{", "q/y.json": ""}, []string{stopped}, clierr.ExitUsage, "unimportable",
 			"{cmd} " + stopped + " --skip-invalid --dir {dir}", "x.json: JSON value is truncated"},
 		"a bad entry in a dry run": {map[string]string{"q/x.json": "{"}, []string{"--dry-run"}, clierr.ExitUsage, "unimportable",
 			"{cmd} --dry-run --skip-invalid --dir {dir}", "x.json: "},
-		"duplicate ID":       {map[string]string{"q/mine.json": "1"}, []string{stopped}, clierr.ExitRefused, "ids_taken", "holdfast ls mail --dir {dir}", "mine.json: duplicate message\n"},
-		"a marker":           {map[string]string{"q/.holdfast-import": "{"}, []string{stopped}, clierr.ExitOperator, "marker", "ls -l {from}/.holdfast-import", ""},
-		"nothing to abandon": {nil, []string{"--abandon"}, clierr.ExitNothing, "no_import", "holdfast status --dir {dir}", ""},
-		"nothing to remove":  {nil, []string{"--remove-source", "--yes"}, clierr.ExitNothing, "no_import", "holdfast status --dir {dir}", ""},
+		"duplicate ID":       {map[string]string{"q/mine.json": "1"}, []string{stopped}, clierr.ExitRefused, "duplicate", "holdfast ls mail --dir {dir}", "mine.json: duplicate message\n"},
+		"a marker":           {map[string]string{"q/.holdfast-import": "{"}, []string{stopped}, clierr.ExitOperator, "needs_operator", "ls -l {from}/.holdfast-import", ""},
+		"nothing to abandon": {nil, []string{"--abandon"}, clierr.ExitNothing, "nothing", "holdfast status --dir {dir}", ""},
+		"nothing to remove":  {nil, []string{"--remove-source", "--yes"}, clierr.ExitNothing, "nothing", "holdfast status --dir {dir}", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := clitest.NewStore(t)
@@ -186,8 +186,8 @@ func TestImportUsage(t *testing.T) {
 	} {
 		s.Refused(clierr.ExitUsage, "usage", append([]string{"import-v1"}, args...)...)
 	}
-	s.Refused(clierr.ExitUsage, "invalid_name", "import-v1", "--from", "x", "--queue", "a/ack", stopped)
-	s.Refused(clierr.ExitUsage, "v1_not_stopped", "import-v1", "--from", "x", "--queue", "q")
+	s.Refused(clierr.ExitUsage, "invalid", "import-v1", "--from", "x", "--queue", "a/ack", stopped)
+	s.Refused(clierr.ExitUsage, "usage", "import-v1", "--from", "x", "--queue", "q")
 }
 
 // Status reports an open import. It can be resumed, or abandoned with or

@@ -84,7 +84,7 @@ func explainRestoreError(err error, from string) error {
 	switch {
 	case errors.Is(err, queue.ErrNotEmpty):
 		d.Advice = "choose a new location with --store"
-	case errors.Is(err, transfer.ErrOpenImport):
+	case errors.Is(err, queue.ErrImporting):
 		d.Advice = "restore into a file store, abandon the import there, then use holdfast copy"
 	case errors.Is(err, queue.ErrFull), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		d.Advice = "free some space, then " + again

@@ -31,7 +31,7 @@ func (f *filterFlags) splitQueue(ctx context.Context, sess *session.Session, s s
 	switch {
 	case err == nil && isQueue:
 		return nil, clierr.Usagef("%s is both a queue and a failed message; name the queue with --queue", first)
-	case !errors.Is(err, queue.ErrNotFailed) && !errors.Is(err, queue.ErrInvalidName):
+	case !errors.Is(err, queue.ErrNotFailed) && !errors.Is(err, queue.ErrInvalid):
 		return args, err
 	case isQueue:
 		f.queue = first

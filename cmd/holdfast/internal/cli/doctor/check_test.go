@@ -115,12 +115,12 @@ func TestPowerTestRecovers(t *testing.T) {
 // An unreadable store is not a FAIL unless a step was acknowledged.
 func TestPowerTestRefusals(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
-	none := s.Refused(clierr.ExitNothing, "no_power_test", "doctor", "--power-test", "check")
+	none := s.Refused(clierr.ExitNothing, "nothing", "doctor", "--power-test", "check")
 	if l := clitest.Decode[session.ErrorLine](t, none.Err); l.Run != "holdfast doctor --power-test prepare --dir "+s.Dir {
 		t.Errorf("%+v", l)
 	}
 	s = prepared(t, 1, 1)
-	twice := s.Refused(clierr.ExitRefused, "power_test_exists", "doctor", "--power-test", "prepare")
+	twice := s.Refused(clierr.ExitRefused, "refused", "doctor", "--power-test", "prepare")
 	if l := clitest.Decode[session.ErrorLine](t, twice.Err); l.Run != "holdfast doctor --power-test check --dir "+s.Dir || !strings.Contains(l.Error, powerDir(s)) {
 		t.Errorf("%+v", l)
 	}
@@ -136,9 +136,9 @@ func TestPowerTestRefusals(t *testing.T) {
 	}
 	const ended = "first step"
 	remove := "rm -r " + powerDir(s)
-	afterDamage(clearCursor(powerRunner(s)), clierr.ExitNothing, "no_power_test", ended, remove)
+	afterDamage(clearCursor(powerRunner(s)), clierr.ExitNothing, "nothing", ended, remove)
 	afterDamage(os.WriteFile(state, []byte("{}"), 0o600), clierr.ExitOperator, "corrupt", "--acknowledged", "")
-	afterDamage(os.RemoveAll(powerRunner(s).Dir), clierr.ExitNothing, "no_power_test", ended, remove)
+	afterDamage(os.RemoveAll(powerRunner(s).Dir), clierr.ExitNothing, "nothing", ended, remove)
 }
 
 // A missing test is a FAIL only if a step was acknowledged.
@@ -159,23 +159,23 @@ func TestPowerTestIsMissing(t *testing.T) {
 		code     string
 		wantText string
 	}{
-		"no flags":                             {s, nil, clierr.ExitNothing, "no_power_test", s.Dir},
-		"no step":                              {s, []string{"--acknowledged", "0"}, clierr.ExitNothing, "no_power_test", s.Dir},
-		"a step":                               {s, []string{"--acknowledged", "1"}, clierr.ExitOperator, "power_test", "--dir"},
-		"no directory":                         {gone, nil, clierr.ExitNothing, "no_power_test", "--dir"},
-		"no directory, a step":                 {gone, []string{"--acknowledged", "1"}, clierr.ExitNothing, "no_power_test", "--dir"},
-		"its journal":                          {s, []string{"--journal", journal(powerDir(s), oneStep)}, clierr.ExitOperator, "power_test", "lost"},
-		"its journal, no step":                 {s, []string{"--journal", journal(powerDir(s), noSteps)}, clierr.ExitNothing, "no_power_test", s.Dir},
-		"another test's journal":               {s, []string{"--journal", journal(other, oneStep)}, clierr.ExitRefused, "journal", "--dir " + filepath.Dir(other)},
-		"no directory, its journal":            {gone, []string{"--journal", journal(powerDir(gone), oneStep)}, clierr.ExitOperator, "power_test", "is not mounted"},
-		"no directory, another test's journal": {gone, []string{"--journal", journal(other, oneStep)}, clierr.ExitRefused, "journal", "--dir " + filepath.Dir(other)},
+		"no flags":                             {s, nil, clierr.ExitNothing, "nothing", s.Dir},
+		"no step":                              {s, []string{"--acknowledged", "0"}, clierr.ExitNothing, "nothing", s.Dir},
+		"a step":                               {s, []string{"--acknowledged", "1"}, clierr.ExitOperator, "check_failed", "--dir"},
+		"no directory":                         {gone, nil, clierr.ExitNothing, "nothing", "--dir"},
+		"no directory, a step":                 {gone, []string{"--acknowledged", "1"}, clierr.ExitNothing, "nothing", "--dir"},
+		"its journal":                          {s, []string{"--journal", journal(powerDir(s), oneStep)}, clierr.ExitOperator, "check_failed", "lost"},
+		"its journal, no step":                 {s, []string{"--journal", journal(powerDir(s), noSteps)}, clierr.ExitNothing, "nothing", s.Dir},
+		"another test's journal":               {s, []string{"--journal", journal(other, oneStep)}, clierr.ExitRefused, "refused", "--dir " + filepath.Dir(other)},
+		"no directory, its journal":            {gone, []string{"--journal", journal(powerDir(gone), oneStep)}, clierr.ExitOperator, "check_failed", "is not mounted"},
+		"no directory, another test's journal": {gone, []string{"--journal", journal(other, oneStep)}, clierr.ExitRefused, "refused", "--dir " + filepath.Dir(other)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.s.Refused(c.exit, c.code, append([]string{"doctor", "--power-test", "check"}, c.args...)...)
 			if !strings.Contains(got.Err, c.wantText) {
 				t.Errorf("%q, want %q", got.Err, c.wantText)
 			}
-			if c.code == "no_power_test" && got.Out != "" {
+			if c.code == "nothing" && got.Out != "" {
 				t.Errorf("unexpected verdict: %s", got.Out)
 			}
 		})
@@ -196,8 +196,8 @@ func TestPowerTestEnvironmentErrors(t *testing.T) {
 		{queue.ErrUnsafe, "unsafe", clierr.ExitOperator},
 		{holdfast.ErrFilesystem, "unsupported_filesystem", clierr.ExitRefused},
 		{context.Canceled, "cancelled", clierr.ExitIO},
-		{syscall.EIO, "power_test", clierr.ExitOperator}, // unreadable data is lost data
-		{holdfast.ErrInterruptedInit, "power_test", clierr.ExitOperator},
+		{syscall.EIO, "check_failed", clierr.ExitOperator}, // unreadable data is lost data
+		{holdfast.ErrInterruptedInit, "check_failed", clierr.ExitOperator},
 	} {
 		e := session.V2Engine()
 		e.Open = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {

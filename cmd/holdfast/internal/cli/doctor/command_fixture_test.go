@@ -139,8 +139,8 @@ func checked(s *clitest.Runner, verdict string, args ...string) powerResult {
 		code, run string
 	}{
 		powerPass: {}, powerConsistent: {},
-		powerNoCut: {clierr.ExitNothing, "no_power_cut", "rm -r " + powerDir(s)},
-		powerFail:  {clierr.ExitOperator, "power_test", "holdfast doctor --dir " + s.Dir},
+		powerNoCut: {clierr.ExitNothing, "nothing", "rm -r " + powerDir(s)},
+		powerFail:  {clierr.ExitOperator, "check_failed", "holdfast doctor --dir " + s.Dir},
 	}[verdict]
 	if got.Out == "" {
 		s.T.Fatalf("%q: %+v", args, got)

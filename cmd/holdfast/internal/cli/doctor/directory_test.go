@@ -33,7 +33,7 @@ func TestDoctorWithoutTheDirectory(t *testing.T) {
 	}
 	for _, s := range []*clitest.Runner{s, deep} { // these do not create the directory
 		for _, args := range [][]string{{"doctor", "--kill-test", "1"}, {"doctor", "--power-test", "prepare"}} {
-			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "no_directory", args...).Err); l.Run != "mkdir -m 700 -p "+s.Dir {
+			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "refused", args...).Err); l.Run != "mkdir -m 700 -p "+s.Dir {
 				t.Errorf("%q: %+v", args, l)
 			}
 		}
@@ -50,7 +50,7 @@ func TestDoctorOnAFile(t *testing.T) {
 	for _, dir := range []string{file, filepath.Join(file, "below")} {
 		s := &clitest.Runner{T: t, Dir: dir}
 		for _, args := range [][]string{{"doctor"}, {"doctor", "--kill-test", "1"}, {"doctor", "--power-test", "prepare"}, {"doctor", "--power-test", "check"}} {
-			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "no_directory", args...).Err); !strings.Contains(l.Error, file) || l.Run != "ls -ld "+file {
+			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "refused", args...).Err); !strings.Contains(l.Error, file) || l.Run != "ls -ld "+file {
 				t.Errorf("%s: %q: %+v", dir, args, l)
 			}
 		}

@@ -191,16 +191,16 @@ func TestDoctorCodesArePinned(t *testing.T) {
 		code string
 		exit int
 	}{
-		{clierr.ErrUnsuitableDir, "unsuitable_dir", 3},
-		{clierr.ErrKillTest, "kill_test", 3},
-		{clierr.ErrPowerTest, "power_test", 3},
-		{clierr.ErrNoPowerTest, "no_power_test", 1},
-		{clierr.ErrPowerTestExists, "power_test_exists", 5},
-		{clierr.ErrNoPowerCut, "no_power_cut", 1},
-		{clierr.ErrPowerTestRunning, "power_test_running", 5},
-		{clierr.ErrPowerMemory, "power_test_in_memory", 5},
-		{noDirectoryError("x"), "no_directory", 5},
-		{clierr.ErrJournal, "journal", 5},
+		{clierr.ErrUnsuitableDir, "check_failed", 3},
+		{clierr.ErrKillTest, "check_failed", 3},
+		{clierr.ErrPowerTest, "check_failed", 3},
+		{clierr.ErrNoPowerTest, "nothing", 1},
+		{clierr.ErrPowerTestExists, "refused", 5},
+		{clierr.ErrNoPowerCut, "nothing", 1},
+		{clierr.ErrPowerTestRunning, "refused", 5},
+		{clierr.ErrPowerMemory, "refused", 5},
+		{noDirectoryError("x"), "refused", 5},
+		{clierr.ErrJournal, "refused", 5},
 	} {
 		if k := clierr.KindOf(fmt.Errorf("around: %w", want.err)); k.Code != want.code || k.Exit != want.exit {
 			t.Errorf("%v: got %s, %d; want %s, %d", want.err, k.Code, k.Exit, want.code, want.exit)

@@ -32,7 +32,7 @@ func TestPowerTestsJournal(t *testing.T) {
 		"sdcardfs": "share",
 		"overlay":  "share",
 	} {
-		l := refusedOn(s, on(kind), f, clierr.ExitRefused, "journal")
+		l := refusedOn(s, on(kind), f, clierr.ExitRefused, "refused")
 		if !strings.Contains(l.Error, wantText) || !strings.Contains(l.Error, "ssh") || l.Run != "df "+filepath.Dir(journal)+" "+s.Dir {
 			t.Errorf("%s: %+v, want %q", kind, l, wantText)
 		}
@@ -52,7 +52,7 @@ func TestPowerTestsJournal(t *testing.T) {
 		t.Errorf("%q", all)
 	}
 	again := &clitest.Runner{T: t, Dir: t.TempDir()}
-	if l := refusedOn(again, on("vfat"), f, clierr.ExitRefused, "journal"); !strings.Contains(l.Error, "exists") || l.Run != "ls -l "+journal {
+	if l := refusedOn(again, on("vfat"), f, clierr.ExitRefused, "refused"); !strings.Contains(l.Error, "exists") || l.Run != "ls -l "+journal {
 		t.Errorf("%+v", l)
 	}
 }
@@ -74,7 +74,7 @@ func TestInvalidJournals(t *testing.T) {
 		if c.run == "ls -l " {
 			c.run += path
 		}
-		if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "journal", "doctor", "--power-test", "check", "--journal", path).Err); !strings.Contains(l.Error, c.wantText) || l.Run != c.run {
+		if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "refused", "doctor", "--power-test", "check", "--journal", path).Err); !strings.Contains(l.Error, c.wantText) || l.Run != c.run {
 			t.Errorf("%s: %+v", name, l)
 		}
 	}
@@ -83,8 +83,8 @@ func TestInvalidJournals(t *testing.T) {
 	}
 	empty := &clitest.Runner{T: t, Dir: t.TempDir()}
 	for _, l := range []session.ErrorLine{
-		clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "journal", "doctor", "--power-test", "check", "--journal", dir).Err),
-		refusedOn(empty, onDisk, doctorFlags{journal: dir}, clierr.ExitRefused, "journal"),
+		clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "refused", "doctor", "--power-test", "check", "--journal", dir).Err),
+		refusedOn(empty, onDisk, doctorFlags{journal: dir}, clierr.ExitRefused, "refused"),
 	} {
 		if !strings.Contains(l.Error, "directory") || l.Run != "ls -ld "+dir {
 			t.Errorf("%+v", l)

@@ -69,7 +69,7 @@ func TestKillTestDetectsALoss(t *testing.T) {
 		return lossyStore{s}, err
 	}
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
-	got := s.Refused(clierr.ExitOperator, "kill_test", "doctor", "--kill-test", "20", "--seed", "3")
+	got := s.Refused(clierr.ExitOperator, "check_failed", "doctor", "--kill-test", "20", "--seed", "3")
 	r := clitest.Decode[killResult](t, got.Out)
 	if r.OK || len(r.Failures) != 1 || r.Seed != 3 {
 		t.Errorf("%+v", r)

@@ -72,7 +72,7 @@ func TestPowerTestCheckDuringPrepare(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
 	checker := &clitest.Runner{T: t, Dir: s.Dir}
 	during := func() {
-		l := clitest.Decode[session.ErrorLine](t, checker.Refused(clierr.ExitRefused, "power_test_running", "doctor", "--power-test", "check", "--acknowledged", "1").Err)
+		l := clitest.Decode[session.ErrorLine](t, checker.Refused(clierr.ExitRefused, "refused", "doctor", "--power-test", "check", "--acknowledged", "1").Err)
 		if l.Run != "" {
 			t.Errorf("%+v", l)
 		}
@@ -177,7 +177,7 @@ func TestPowerTestWithoutAStore(t *testing.T) {
 func TestPowerTestInMemory(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	for _, kind := range []string{"tmpfs", "ramfs"} {
-		l := refusedOn(s, fakeTypeFS{FS: fsguard.OS(), kinds: map[string]string{s.Dir: kind}}, doctorFlags{}, clierr.ExitRefused, "power_test_in_memory")
+		l := refusedOn(s, fakeTypeFS{FS: fsguard.OS(), kinds: map[string]string{s.Dir: kind}}, doctorFlags{}, clierr.ExitRefused, "refused")
 		if l.Run != "df "+s.Dir || !strings.Contains(l.Error, "is on "+kind) {
 			t.Errorf("%+v", l)
 		}

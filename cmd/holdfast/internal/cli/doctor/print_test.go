@@ -30,7 +30,7 @@ func TestDoctorReport(t *testing.T) {
 	sess.JSON = true
 	runDoctor(t, m, sess)
 	x := clitest.Decode[doctorResult](t, out.String())
-	if l := clitest.Decode[session.ErrorLine](t, errs.String()); l.Code != "unsuitable_dir" || x.Verdict != severityFail || len(x.Checks) != len(checkNames())+1 {
+	if l := clitest.Decode[session.ErrorLine](t, errs.String()); l.Code != "check_failed" || x.Verdict != severityFail || len(x.Checks) != len(checkNames())+1 {
 		t.Fatalf("got %+v and error %+v, want every check and a failure", x, l)
 	}
 	marks := map[string]string{"file_lock": "FAIL", "directory_lock": "FAIL", "size_after_write": "WARN", "hard_link": "n/a", "watch": "skip"}

@@ -74,7 +74,7 @@ const (
 // abbreviation and calls do again.
 func WithID(ctx context.Context, sess *session.Session, s session.Store, how MatchMode, q, id string, do func(id string) error) error {
 	err := ExplainMissing(ctx, sess, s, queue.Ref{Queue: q, ID: id}, do(id))
-	missing := errors.Is(err, queue.ErrNotFound) || errors.Is(err, queue.ErrInvalidName)
+	missing := errors.Is(err, queue.ErrNotFound) || errors.Is(err, queue.ErrInvalid) && rules.CheckID(id) != nil
 	if explained := clierr.DetailsOf(err).Run != ""; !missing || explained || rules.CheckQueue(q) != nil || !how.allows(id) {
 		return clierr.With(err, clierr.Details{Queue: q, ID: id})
 	}
@@ -99,7 +99,8 @@ func WithFailed(ctx context.Context, sess *session.Session, s session.Store, how
 	if errors.Is(err, queue.ErrNotFailed) {
 		err = explainNotFailed(ctx, sess, s, name, err)
 	}
-	if !errors.Is(err, queue.ErrNotFailed) && !errors.Is(err, queue.ErrInvalidName) || !how.allows(name) {
+	missing := errors.Is(err, queue.ErrNotFailed) || errors.Is(err, queue.ErrInvalid) && rules.CheckFailedName(name) != nil
+	if !missing || !how.allows(name) {
 		return clierr.With(err, clierr.Details{FailedName: name, Namespace: space})
 	}
 	m := Matcher{Given: name}

@@ -31,13 +31,13 @@ func TestReadsAcceptAbbreviations(t *testing.T) {
 			t.Errorf("%q: %s", given, l)
 		}
 	}
-	got := s.Refused(clierr.ExitUsage, "ambiguous", "show", "chat", "order")
+	got := s.Refused(clierr.ExitUsage, "usage", "show", "chat", "order")
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); !strings.Contains(l.Error, "order-1 order-11") {
 		t.Errorf("the candidates are missing: %s", l.Error)
 	}
 	s.Refused(clierr.ExitNothing, "not_found", "show", "chat", "rder")
-	s.Refused(clierr.ExitUsage, "invalid_name", "show", "chat", "x.")
-	s.Refused(clierr.ExitUsage, "invalid_name", "show", "chat", "")
+	s.Refused(clierr.ExitUsage, "invalid", "show", "chat", "x.")
+	s.Refused(clierr.ExitUsage, "invalid", "show", "chat", "")
 }
 
 func TestMutationsRequireFullNames(t *testing.T) {
@@ -49,7 +49,7 @@ func TestMutationsRequireFullNames(t *testing.T) {
 	for _, given := range []string{"job1", "b10", "job", "a-long-name", "ong-name-1", "x" + generated[:30], generated[:7], generated[29:]} {
 		s.Refused(clierr.ExitNothing, "not_found", "load", "chat", given)
 	}
-	s.Refused(clierr.ExitUsage, "ambiguous", "load", "chat", generated[9:]) // x… ends so too
+	s.Refused(clierr.ExitUsage, "usage", "load", "chat", generated[9:]) // x… ends so too
 	for _, row := range clitest.Lines(s.Must("ls", "chat", "--json")) {
 		if e := clitest.Decode[display.EntryLine](t, row); e.Receipt != "" {
 			t.Errorf("%s was claimed", e.ID)
@@ -73,7 +73,7 @@ func TestMutationsRequireFullNames(t *testing.T) {
 	}
 	s.Must("enqueue", "chat", "1", "--id", "job11")
 	s.Must("fail", clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", "job11", "--json")).Receipt, "--cause", "x")
-	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitUsage, "ambiguous", "failed", "show", "job1").Err); l.Run != "holdfast failed ls --dir "+s.Dir {
+	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitUsage, "usage", "failed", "show", "job1").Err); l.Run != "holdfast failed ls --dir "+s.Dir {
 		t.Errorf("ambiguous: %+v", l)
 	}
 	if got := s.Must("failed", "purge", generated[len(generated)-8:]); got != "purged "+generated+"\n" {

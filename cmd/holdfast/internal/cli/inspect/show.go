@@ -70,7 +70,7 @@ func entriesOf(ctx context.Context, s session.Store, q, id, generation string) (
 	skip := func(g string) bool { return !strings.HasPrefix(g, generation) && !strings.HasSuffix(g, generation) }
 	entries, missing := s.Show(ctx, q, id)
 	entries = slices.DeleteFunc(entries, func(e queue.Entry) bool { return skip(e.Generation) })
-	if len(entries) > 0 || missing != nil && !errors.Is(missing, queue.ErrNotFound) && !errors.Is(missing, queue.ErrInvalidName) {
+	if len(entries) > 0 || missing != nil && !errors.Is(missing, queue.ErrNotFound) && !errors.Is(missing, queue.ErrInvalid) {
 		return entries, missing
 	}
 	found, err := Find(ctx, s, id, q)

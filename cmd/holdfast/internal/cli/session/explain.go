@@ -21,7 +21,7 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 	run = sess.NextCommand(k, f)
 	text = strings.ReplaceAll(sess.redact(err.Error()), "\n", " ")
 	// These errors follow a sentence that already says more.
-	for _, vague := range []error{queue.ErrInvalid, queue.ErrInvalidName, queue.ErrLeased, errors.ErrUnsupported, server.ErrAddress} {
+	for _, vague := range []error{queue.ErrInvalid, queue.ErrLeased, errors.ErrUnsupported, server.ErrAddress} {
 		if k.Err == vague || k.Err == clierr.ErrUsage {
 			text = strings.TrimSuffix(text, ": "+vague.Error())
 		}
@@ -39,7 +39,7 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 	switch {
 	case k.Err == queue.ErrChildLost:
 		text += "; should the parent run anyway?"
-	case k.Err == queue.ErrImporting:
+	case k.Err == queue.ErrImporting && f.Advice == "":
 		text += "; finish or abandon the v1 import first"
 	case sess.isV1Directory(k):
 		text += "; this is a v1 queue directory: create a store elsewhere and import it"
