@@ -218,7 +218,7 @@ func TestDuplicateIDs(t *testing.T) {
 		if id == "c" {
 			d, err := st.Load(ctx, "mail", id, queue.LoadOptions{})
 			must(t, err)
-			_, err = st.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "x"})
+			_, err = st.Fail(ctx, d.Receipt, queue.FailOptions{Error: "x"})
 			must(t, err)
 		}
 	}

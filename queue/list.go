@@ -27,7 +27,7 @@ type Entry struct {
 	Uncounted             uint64
 	Expiries              uint64
 	UncountedExpiries     uint64 // as in Delivery
-	LastError             string
+	Error                 string // the last error; empty: none
 	PayloadBytes          int64
 	Location              string // where the engine keeps the payload, for debugging; may be empty
 

@@ -183,7 +183,7 @@ type Delivery struct {
 
 	EnqueuedAt time.Time // to the millisecond
 	NotAfter   time.Time // from then on the attempt must not start; zero: none
-	LastError  string    // cause of the latest failure; empty: none
+	Error      string    // the last error; empty: none
 
 	// Failures counts the earlier attempts that count towards MaxFailures.
 	// Releases and lease expiries do not.
@@ -221,7 +221,7 @@ type ReleaseOptions struct {
 type RetryOptions struct {
 	Delay       time.Duration // until the message is due again. Zero: at once
 	MaxFailures uint64        // fail the message at this many failures, including this one. Zero: 20
-	Cause       string        // new last error, truncated to 1 KiB. Empty: keep the previous one
+	Error       string        // new last error, truncated to 1 KiB. Empty: keep the previous one
 }
 
 // Returned is the result of Retry or Reap for one message.
@@ -242,7 +242,7 @@ type Returned struct {
 
 // FailOptions configures Fail.
 type FailOptions struct {
-	Cause string // new last error, truncated to 1 KiB. Empty: keep the previous one
+	Error string // new last error, truncated to 1 KiB. Empty: keep the previous one
 	As    string // the failed name. Empty: the ID
 }
 

@@ -49,7 +49,7 @@ func fillFeatures(s store) (past queue.Ref) {
 	must(s.Update(ctx, queue.AckChange{Receipt: claimID(s, "jobs", "finished"), Result: []byte("3")}))
 	must(s.Update(ctx, queue.ExtendChange{Receipt: claimID(s, "jobs", "running"), Progress: one}))
 	flow("failed", "broken")
-	must(s.Fail(ctx, claimID(s, "jobs", "broken"), queue.FailOptions{Cause: "bounced"}))
+	must(s.Fail(ctx, claimID(s, "jobs", "broken"), queue.FailOptions{Error: "bounced"}))
 	flow("doomed", "stopped")
 	must(s.Cancel(ctx, claimID(s, "jobs", "stopped").Ref()))
 	add("other", queue.Message{ID: "stopped"})

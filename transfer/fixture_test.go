@@ -123,13 +123,13 @@ func fillUngrouped(s store) store {
 		enqueue(s, "mail", id, "k1", 0)
 	}
 	enqueue(s, "mail", "later", "k3", time.Hour)
-	must(s.Retry(ctx, claimed("mail", "retried", "k4"), queue.RetryOptions{Delay: time.Hour, Cause: "timeout"}))
+	must(s.Retry(ctx, claimed("mail", "retried", "k4"), queue.RetryOptions{Delay: time.Hour, Error: "timeout"}))
 	enqueue(s, "mail", "behind", "k4", 0)
 	must(s.Reap(ctx, queue.ReapOptions{Receipt: new(claimed("mail", "reaped", ""))}))
-	check(byname.Reprocess(ctx, s, must(s.Fail(ctx, claimed("mail", "again", ""), queue.FailOptions{Cause: "once"})), queue.ReprocessOptions{}))
+	check(byname.Reprocess(ctx, s, must(s.Fail(ctx, claimed("mail", "again", ""), queue.FailOptions{Error: "once"})), queue.ReprocessOptions{}))
 	for _, namespace := range []string{"", "", "aside"} {
 		check(s.Configure(ctx, "mail/out", queue.ConfigureOptions{FailedNamespace: new(namespace)}))
-		must(s.Retry(ctx, claimed("mail/out", "bad", "k"), queue.RetryOptions{MaxFailures: 1, Cause: "bounced"}))
+		must(s.Retry(ctx, claimed("mail/out", "bad", "k"), queue.RetryOptions{MaxFailures: 1, Error: "bounced"}))
 	}
 	enqueue(s, "mail/out", "paused", "", 0)
 	check(s.Pause(ctx, "mail/out", queue.PauseOptions{}))

@@ -193,14 +193,14 @@ func TestSalvageOfACancelledFlow(t *testing.T) {
 func TestSalvageKeepsKeyOrderUniqueKeysAndReusedIDs(t *testing.T) {
 	from := newFileStore(t)
 	enqueue(from, "q", "first", "", 0)
-	must(from.Fail(ctx, must(from.Load(ctx, "q", "first", queue.LoadOptions{})).Receipt, queue.FailOptions{Cause: "proven"}))
+	must(from.Fail(ctx, must(from.Load(ctx, "q", "first", queue.LoadOptions{})).Receipt, queue.FailOptions{Error: "proven"}))
 	enqueue(from, "q", "first", "k", 0)
 	second := queue.Message{ID: "second", Key: "k", Unique: "u", Payload: []byte("2")}
 	must(from.Enqueue(ctx, "q", second))
 	to := creator(t, "file")()
 	salvageKeys(t, from, to, damagedKeys{doubtful: []string{"slot q first"}, gone: []string{"note q unique:", "note q last:"}})
 
-	if e := must(to.LookupFailed(ctx, "first", queue.FailedFilter{})); e.Doubtful || e.LastError != "proven" {
+	if e := must(to.LookupFailed(ctx, "first", queue.FailedFilter{})); e.Doubtful || e.Error != "proven" {
 		t.Errorf("the proven failure: %+v", e)
 	}
 	second.ID = "third"

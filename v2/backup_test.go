@@ -53,7 +53,7 @@ func backupFixture(t *testing.T, o *holdfast.Options) (s *holdfast.Store, dir st
 		mustDo(t, s.SaveCheckpoint(ctx, d.Receipt, fmt.Append(nil, i)))
 		switch i % 4 {
 		case 0:
-			_, err := s.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "broken"})
+			_, err := s.Fail(ctx, d.Receipt, queue.FailOptions{Error: "broken"})
 			mustDo(t, err)
 		case 1:
 			out = append(out, d.Receipt)

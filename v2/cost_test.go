@@ -42,7 +42,7 @@ func TestWriteCostIsFlat(t *testing.T) {
 			settle: func(r queue.Receipt) queue.Change { return queue.AckChange{Receipt: r} },
 		},
 		"retried": {settle: func(r queue.Receipt) queue.Change {
-			return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: time.Hour, Cause: "offline"}}
+			return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: time.Hour, Error: "offline"}}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

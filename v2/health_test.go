@@ -212,7 +212,7 @@ func TestHealthSaysWhatUsesSpace(t *testing.T) {
 		finishOne(t, sc.Store, "done")
 		mustEnqueue(t, sc.Store, "mail", storetest.SizedMessage("a", 2<<20))
 		mustEnqueue(t, sc.Store, "photos", storetest.SizedMessage("a", 3<<20))
-		mustDo(t, second(sc.Fail(t.Context(), mustClaim(t, sc.Store, "photos", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{Cause: "broken"})))
+		mustDo(t, second(sc.Fail(t.Context(), mustClaim(t, sc.Store, "photos", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{Error: "broken"})))
 		sc.disk.WriteRaw("/data/video", make([]byte, 5<<20))
 
 		sc.disk.SetFree(filestore.DefaultMinFreeBytes + 4<<20)

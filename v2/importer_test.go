@@ -52,7 +52,7 @@ func TestImport(t *testing.T) {
 	if peeked, err := s.Peek(ctx, "mail", 9); err != nil || len(peeked) != 1 {
 		t.Errorf("peeked %+v, %v", peeked, err)
 	}
-	if f, err := s.LookupFailed(ctx, "f", queue.FailedFilter{}); err != nil || !f.FailedAt.Equal(storetest.ImportTime) || f.LastError == "" {
+	if f, err := s.LookupFailed(ctx, "f", queue.FailedFilter{}); err != nil || !f.FailedAt.Equal(storetest.ImportTime) || f.Error == "" {
 		t.Errorf("failed %+v, %v", f, err)
 	}
 	storetest.MustVerify(t, dir)

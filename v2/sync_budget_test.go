@@ -57,7 +57,7 @@ func TestSyncBudget(t *testing.T) {
 		{"save a checkpoint", func() error { return s.SaveCheckpoint(ctx, d[5].Receipt, []byte(`3`)) }, withObject},
 		{"extend with a checkpoint", func() error { return second(s.Extend(ctx, d[5].Receipt, time.Hour)) }, one},
 		{"retry", func() error {
-			return second(s.Retry(ctx, d[6].Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "later"}))
+			return second(s.Retry(ctx, d[6].Receipt, queue.RetryOptions{Delay: time.Hour, Error: "later"}))
 		}, one},
 		{"retry at the cap", func() error {
 			return second(s.Retry(ctx, d[7].Receipt, queue.RetryOptions{MaxFailures: 1}))

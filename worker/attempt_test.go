@@ -44,8 +44,8 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 				w.wantStop()
 				want(t, "calls", calls, 3)
 				e := s.failed("bad")
-				if !strings.HasPrefix(e.LastError, c.cause) || !strings.Contains(e.LastError, "attempt_test.go:") {
-					t.Errorf("last error %q, want %q and a stack trace", e.LastError, c.cause)
+				if !strings.HasPrefix(e.Error, c.cause) || !strings.Contains(e.Error, "attempt_test.go:") {
+					t.Errorf("last error %q, want %q and a stack trace", e.Error, c.cause)
 				}
 				s.wantCounters("claimed 4, completed 1, retried 2, failed 1")
 			})
@@ -124,7 +124,7 @@ func TestPayloadThatDoesNotDecode(t *testing.T) {
 		if !errors.Is(fault, queue.ErrInvalidPayload) {
 			t.Fatalf("event's error %v, want ErrInvalidPayload", fault)
 		}
-		want(t, "cause", e.LastError, fault.Error())
+		want(t, "cause", e.Error, fault.Error())
 	})
 }
 

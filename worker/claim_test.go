@@ -35,7 +35,7 @@ func TestTimeLimit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want(t, "last error", e[0].LastError, "the handler timed out: context deadline exceeded")
+		want(t, "last error", e[0].Error, "the handler timed out: context deadline exceeded")
 		want(t, "elapsed", s.event(EventRetried).Elapsed, time.Second)
 	})
 }

@@ -46,7 +46,7 @@ func Example_retryAndDeadLetters() {
 		return
 	}
 	for _, e := range failed.Entries {
-		fmt.Printf("failed %s: %s\n", e.FailedName, e.LastError)
+		fmt.Printf("failed %s: %s\n", e.FailedName, e.Error)
 		if err := store.Reprocess(ctx, e.Ref()); err != nil {
 			fmt.Println(err)
 		}

@@ -169,7 +169,7 @@ func TestOnAckRefused(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				want(t, "last error kept", entries[0].LastError, e.Err.Error())
+				want(t, "last error kept", entries[0].Error, e.Err.Error())
 				want(t, "follow-ups", s.pendingFollowUps(), []string{"taken", "a1", "c1"})
 				s.wantCounters("claimed 4, completed 3, retried 1")
 			})
@@ -186,8 +186,8 @@ func TestOnAckRefusedAtMaxFailures(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"failed a", "draining"})
-		if e := s.failed("a"); !strings.HasPrefix(e.LastError, "OnAck") {
-			t.Errorf("last error %q", e.LastError)
+		if e := s.failed("a"); !strings.HasPrefix(e.Error, "OnAck") {
+			t.Errorf("last error %q", e.Error)
 		}
 	})
 }

@@ -33,7 +33,7 @@ type Settlement struct {
 	// the pause. Both are zero for ActionFail.
 	DelayMin, DelayMax time.Duration
 
-	Cause  string // the text to store as the last error, if any
+	Error  string // the text to store as the last error, if any
 	Result []byte // the JSON result for ActionAck, if any
 
 	// Changes belong in the same commit: the follow-ups for ActionAck, or the
@@ -85,7 +85,7 @@ func RunAttempt[T any](ctx context.Context, host Host, d queue.Delivery, h Handl
 		v.most = 0
 	}
 	return Settlement{
-		Action: v.action, DelayMin: v.least, DelayMax: v.most, Cause: v.cause, Result: v.result,
+		Action: v.action, DelayMin: v.least, DelayMax: v.most, Error: v.cause, Result: v.result,
 		Changes: v.followUps, Checkpoint: v.checkpoint, Err: v.err, Panicked: v.panicked,
 	}, nil
 }

@@ -118,7 +118,7 @@ func TestFailingMessageBacksOffWithoutBlockingOthers(t *testing.T) {
 		want(t, "starts", starts, []time.Duration{0, 1 * time.Second, 3 * time.Second, 7 * time.Second, 15 * time.Second})
 		w.wantStop()
 		e := s.failed("bad")
-		want(t, "last error", e.LastError, "no")
+		want(t, "last error", e.Error, "no")
 		want(t, "events", s.seen(EventRetried, EventFailed), []string{"retried bad", "retried bad", "retried bad", "retried bad", "failed bad"})
 		want(t, "failures reported", s.event(EventFailed).Failures, 5)
 		s.wantCounters("claimed 25, completed 20, retried 4, failed 1")

@@ -82,7 +82,7 @@ func TestStepReturnsTheSavedResult(t *testing.T) {
 		return err
 	}
 	r := tryWith(nil, h)
-	want(t, "first attempt", fmt.Sprint(r.Action, " ", r.DelayMax, " ", r.Cause), `retry 1h0m0s step "second": HTTP 503`)
+	want(t, "first attempt", fmt.Sprint(r.Action, " ", r.DelayMax, " ", r.Error), `retry 1h0m0s step "second": HTTP 503`)
 	broken = false
 	r = tryWith(r.Checkpoint, h)
 	want(t, "second attempt", r.Action, ActionAck)

@@ -143,7 +143,7 @@ func (v verdict) change(r queue.Receipt, delay time.Duration) queue.Change {
 	case ActionSnooze, ActionRelease, ActionCancel, ActionUnhandled:
 		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: delay, Unhandled: v.action == ActionUnhandled}}
 	}
-	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: delay, MaxFailures: v.maxFailures, Cause: v.cause}}
+	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: delay, MaxFailures: v.maxFailures, Error: v.cause}}
 }
 
 // line returns the cause without the stack, which EventPanicked has logged.

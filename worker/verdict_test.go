@@ -38,39 +38,39 @@ var handlerResults = []struct {
 	before uint64     // earlier failures
 	want   Settlement // except Err
 	event  EventKind
-	cause  string // expected substring; empty: compare with want.Cause
+	cause  string // expected substring; empty: compare with want.Error
 }{
 	{name: "nil", h: func() error { return nil }, want: Settlement{Action: ActionAck}, event: EventAcked},
 	{name: "any error", h: func() error { return errFlaky },
-		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Error: "no answer from the server"}, event: EventRetried},
 	{name: "a third failure", h: func() error { return errFlaky }, before: 2,
-		want: Settlement{Action: ActionRetry, DelayMax: 8 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 8 * time.Second, Error: "no answer from the server"}, event: EventRetried},
 	{name: "the last failure", h: func() error { return errFlaky }, before: 19,
-		want: Settlement{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Error: "no answer from the server"}, event: EventFailed},
 	{name: "an error without a text", h: func() error { return emptyError{} },
-		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "an error of type worker.emptyError with an empty message"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Error: "an error of type worker.emptyError with an empty message"}, event: EventRetried},
 	{name: "a long error", h: func() error { return errors.New(strings.Repeat("ä", 600)) },
-		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: strings.Repeat("ä", 512)}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Error: strings.Repeat("ä", 512)}, event: EventRetried},
 	{name: "RetryAfter", h: func() error { return RetryAfter(90*time.Second, errFlaky) },
-		want: Settlement{Action: ActionRetry, DelayMin: 90 * time.Second, DelayMax: 90 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMin: 90 * time.Second, DelayMax: 90 * time.Second, Error: "no answer from the server"}, event: EventRetried},
 	{name: "RetryAfter at the cap", h: func() error { return RetryAfter(90*time.Second, errFlaky) }, before: 19,
-		want: Settlement{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Error: "no answer from the server"}, event: EventFailed},
 	{name: "RetryAfter a negative time, without a reason", h: func() error { return RetryAfter(-time.Second, nil) },
-		want: Settlement{Action: ActionRetry, Cause: "no reason given"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, Error: "no reason given"}, event: EventRetried},
 	{name: "Snooze", h: func() error { return Snooze(time.Hour) },
-		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Error: "snoozed for 1h0m0s"}, event: EventSnoozed},
 	{name: "Snooze at the cap of failures", h: func() error { return Snooze(time.Hour) }, before: 19,
-		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Error: "snoozed for 1h0m0s"}, event: EventSnoozed},
 	{name: "Snooze beyond the maximum delay", h: func() error { return Snooze(1<<63 - 1) },
-		want: Settlement{Action: ActionSnooze, DelayMin: rules.MaxLease, DelayMax: rules.MaxLease, Cause: "snoozed for 876000h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: rules.MaxLease, DelayMax: rules.MaxLease, Error: "snoozed for 876000h0m0s"}, event: EventSnoozed},
 	{name: "Fail", h: func() error { return Fail(errFlaky) },
-		want: Settlement{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Error: "no answer from the server"}, event: EventFailed},
 	{name: "Fail without a reason", h: func() error { return Fail(nil) },
-		want: Settlement{Action: ActionFail, Cause: "no reason given"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Error: "no reason given"}, event: EventFailed},
 	{name: "Discard", h: func() error { return Discard("too old") },
-		want: Settlement{Action: ActionDiscard, Cause: "discarded: too old"}, event: EventDiscarded},
+		want: Settlement{Action: ActionDiscard, Error: "discarded: too old"}, event: EventDiscarded},
 	{name: "a wrapped directive", h: func() error { return fmt.Errorf("send: %w", Fail(errFlaky)) },
-		want: Settlement{Action: ActionFail, Cause: "send: no answer from the server"}, event: EventFailed},
+		want: Settlement{Action: ActionFail, Error: "send: no answer from the server"}, event: EventFailed},
 	{name: "Snooze joined with an error", h: func() error { return errors.Join(errFlaky, Snooze(time.Minute)) },
 		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
 	{name: "Discard joined with an error", h: func() error { return fmt.Errorf("send: %w", errors.Join(Discard("old"), errFlaky)) },
@@ -80,9 +80,9 @@ var handlerResults = []struct {
 	{name: "Fail joined with others", h: func() error { return fmt.Errorf("%w, %w, %w", Discard("old"), errFlaky, Fail(nil)) },
 		want: Settlement{Action: ActionFail}, event: EventFailed, cause: "no answer"},
 	{name: "nested directives", h: func() error { return RetryAfter(time.Second, Fail(errFlaky)) },
-		want: Settlement{Action: ActionRetry, DelayMin: time.Second, DelayMax: time.Second, Cause: "no answer from the server"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMin: time.Second, DelayMax: time.Second, Error: "no answer from the server"}, event: EventRetried},
 	{name: "its context's error without being cancelled", h: func() error { return context.Canceled },
-		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "context canceled"}, event: EventRetried},
+		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Error: "context canceled"}, event: EventRetried},
 	{name: "panic", h: func() error { panic("injected panic") },
 		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: injected panic\nexample.com/holdfast/worker."},
 	{name: "panic at the cap", h: func() error { panic("injected panic") }, before: 19,
@@ -107,10 +107,10 @@ func TestHandlerResults(t *testing.T) {
 				queue.Delivery{Failures: c.before}, Options{})
 			tried := got
 			if c.cause != "" {
-				if !strings.Contains(got.Cause, c.cause) || len(got.Cause) > rules.MaxErrorBytes {
-					t.Errorf("cause %q, want it to have %q", got.Cause, c.cause)
+				if !strings.Contains(got.Error, c.cause) || len(got.Error) > rules.MaxErrorBytes {
+					t.Errorf("cause %q, want it to have %q", got.Error, c.cause)
 				}
-				got.Cause = ""
+				got.Error = ""
 			}
 			if got.Panicked {
 				var p *PanicError
@@ -165,7 +165,7 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 	text := ""
 	switch kind {
 	case EventFailed:
-		text = s.failed("a").LastError
+		text = s.failed("a").Error
 	case EventRetried:
 		if tried.DelayMax == 0 {
 			return
@@ -174,7 +174,7 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 		if err != nil {
 			t.Fatal(err)
 		}
-		text = entries[0].LastError
+		text = entries[0].Error
 		want(t, "due", entries[0].NotBefore.Sub(s.began), tried.DelayMax)
 	default:
 		return
@@ -182,9 +182,9 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 	// The stacks differ only in their outer frames.
 	if tried.Panicked {
 		text, _, _ = strings.Cut(text, "\n")
-		tried.Cause, _, _ = strings.Cut(tried.Cause, "\n")
+		tried.Error, _, _ = strings.Cut(tried.Error, "\n")
 	}
-	want(t, "last error kept", text, tried.Cause)
+	want(t, "last error kept", text, tried.Error)
 }
 
 func TestInterruptedAttempts(t *testing.T) { synctest.Test(t, interruptedAttempts) }
@@ -204,17 +204,17 @@ func interruptedAttempts(t *testing.T) {
 		h    Handler[string]
 		want Settlement
 	}{
-		{"drained", drained, wait, Settlement{Action: ActionRelease, Cause: "send: context canceled"}},
+		{"drained", drained, wait, Settlement{Action: ActionRelease, Error: "send: context canceled"}},
 		{"drained, inside of a Fail", drained, func(ctx context.Context, m *Job[string]) error { return Fail(wait(ctx, m)) },
-			Settlement{Action: ActionRelease, Cause: "send: context canceled"}},
+			Settlement{Action: ActionRelease, Error: "send: context canceled"}},
 		{"drained, the cause returned", drained, func(ctx context.Context, m *Job[string]) error { return context.Cause(ctx) },
-			Settlement{Action: ActionRelease, Cause: "the worker is shutting down"}},
+			Settlement{Action: ActionRelease, Error: "the worker is shutting down"}},
 		{"drained, another error", drained, func(context.Context, *Job[string]) error { return errFlaky },
-			Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}},
+			Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Error: "no answer from the server"}},
 		{"drained, but finished", drained, succeed, Settlement{Action: ActionAck}},
-		{"cancelled by the caller", gone, wait, Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "send: context canceled"}},
+		{"cancelled by the caller", gone, wait, Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Error: "send: context canceled"}},
 		{"time limit", t.Context(), wait,
-			Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "the handler timed out: send: context deadline exceeded"}},
+			Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Error: "the handler timed out: send: context deadline exceeded"}},
 	} {
 		got := try(c.ctx, c.h, "a", queue.Delivery{}, Options{Timeout: time.Millisecond})
 		got.Err = nil

@@ -53,11 +53,11 @@ func ownGroup(i int, c *queue.EnqueueChange) { c.Message.Group = "tenant-" + str
 // retryNow has an error long enough to fill the bytes of a history.
 func retryNow(r queue.Receipt) queue.Change {
 	cause := strings.Repeat("e", rules.MaxHistoryBytes/rules.MaxHistory)
-	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Cause: cause, MaxFailures: 1000}}
+	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Error: cause, MaxFailures: 1000}}
 }
 
 func retry(r queue.Receipt) queue.Change {
-	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: day, Cause: "dial tcp: network is unreachable", MaxFailures: 1000}}
+	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: day, Error: "dial tcp: network is unreachable", MaxFailures: 1000}}
 }
 
 var shapes = []shape{

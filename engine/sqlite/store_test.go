@@ -159,7 +159,7 @@ func TestViews(t *testing.T) {
 	got, err := s.Claim(ctx, "q", queue.ClaimOptions{Max: 2})
 	must(t, err)
 	must(t, errOf(s.Update(ctx, queue.AckChange{Receipt: got.Deliveries[0].Receipt, Result: []byte("42")})))
-	must(t, errOf(s.Fail(ctx, got.Deliveries[1].Receipt, queue.FailOptions{Cause: "no"})))
+	must(t, errOf(s.Fail(ctx, got.Deliveries[1].Receipt, queue.FailOptions{Error: "no"})))
 	for from, want := range map[string]string{
 		"holdfast_outcomes": "q a completed 42,q b failed no",
 		"holdfast_children WHERE position > 0 AND (parent_queue, parent_generation) IN (SELECT queue, generation FROM holdfast_messages)": "q b failed no,q c live ",

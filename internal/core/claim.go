@@ -164,7 +164,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	out.Deliveries = append(out.Deliveries, queue.Delivery{
 		Receipt: tx.receipt(q.name, id, &m), Payload: payload, Key: m.Key, Group: m.meta().Group,
 		Fence: m.Lease.Fence, Deadline: optionalTime(m.Lease.Deadline),
-		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), NotAfter: optionalTime(m.meta().NotAfter), LastError: m.LastError,
+		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), NotAfter: optionalTime(m.meta().NotAfter), Error: m.LastError,
 		Failures: failures, Expiries: m.Expiries,
 		Checkpoint: checkpoint, UncountedExpiries: m.meta().UncountedExpiries,
 		Kind: m.meta().Kind, Headers: maps.Clone(m.meta().Headers), Children: m.meta().Children,

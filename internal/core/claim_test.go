@@ -34,7 +34,7 @@ func TestLoadFailsDamagedPayload(t *testing.T) {
 	f := newFixture(t)
 	f.put("a", "", 0)
 	f.setPayload("a", &Payload{Object: "truncated", Size: 1})
-	f.equal(strings.Contains(must(f.Peek(ctx, "q", 1))[0].LastError, "truncated"), true)
+	f.equal(strings.Contains(must(f.Peek(ctx, "q", 1))[0].Error, "truncated"), true)
 	f.is(errOf(f.Load(ctx, "q", "a", queue.LoadOptions{})), queue.ErrDamaged)
 	f.equal(f.counts(), Counts{Failed: 1})
 }

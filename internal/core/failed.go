@@ -18,8 +18,8 @@ func (tx *Tx) fail(r queue.Receipt, o queue.FailOptions) (string, error) {
 		return "", err
 	}
 	m := *s.Claimed
-	m.LastError = cmp.Or(tx.cause(o.Cause), m.LastError)
-	q.recordAttempt(r.ID, s.Claimed, string(queue.Failed), o.Cause)
+	m.LastError = cmp.Or(tx.cause(o.Error), m.LastError)
+	q.recordAttempt(r.ID, s.Claimed, string(queue.Failed), o.Error)
 	q.finish(r.ID, s, s.Claimed, &q.Counters.Failed, q.addFailed(name, r.ID, m, tx.Now.Millis()))
 	return name, nil
 }

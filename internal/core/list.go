@@ -23,7 +23,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 	e := queue.Entry{
 		Queue: name, ID: id, Generation: m.Generation, State: tx.stateOf(m), Seq: m.Seq,
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), NotBefore: optionalTime(m.NotBefore), Key: m.Key,
-		Attempts: m.Attempts, Uncounted: m.Uncounted, Expiries: m.Expiries, LastError: m.LastError,
+		Attempts: m.Attempts, Uncounted: m.Uncounted, Expiries: m.Expiries, Error: m.LastError,
 		PayloadBytes: m.Payload.Size, Location: m.Payload.Object, Returned: m.Returned,
 	}
 	x := m.meta()
@@ -67,7 +67,7 @@ func (tx *Tx) withPayload(e queue.Entry, m *Message) queue.Entry {
 	e.Payload, e.Checkpoint, part, damage = tx.contents(e.Queue, e.ID, m)
 	e.History = tx.queue(e.Queue).history(m)
 	if damage != "" {
-		e.LastError = "damaged " + part + ": " + damage
+		e.Error = "damaged " + part + ": " + damage
 	}
 	return e
 }

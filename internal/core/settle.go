@@ -112,13 +112,13 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 		return out, nil
 	}
 	m := unreaped(*s.Claimed)
-	m.LastError = cmp.Or(tx.cause(o.Cause), m.LastError)
+	m.LastError = cmp.Or(tx.cause(o.Error), m.LastError)
 	if m.failures() >= o.MaxFailures {
-		q.recordAttempt(r.ID, s.Claimed, string(queue.Failed), o.Cause)
+		q.recordAttempt(r.ID, s.Claimed, string(queue.Failed), o.Error)
 		out.FailedName = q.giveUp(r.ID, s, m)
 		return out, nil
 	}
-	q.recordAttempt(r.ID, s.Claimed, retried, o.Cause)
+	q.recordAttempt(r.ID, s.Claimed, retried, o.Error)
 	m.Returned = retried
 	m.Lease = nil
 	tx.trackUnhandled(&m)

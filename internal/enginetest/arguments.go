@@ -57,7 +57,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		o := queue.ReleaseOptions{Delay: p.delay(), Unhandled: p.IntN(3) == 0}
 		return queue.ReleaseChange{Receipt: r, Options: o}, "Release", []any{r, o}
 	case kind < 21:
-		o := queue.RetryOptions{Delay: p.delay(), MaxFailures: p.Uint64N(3), Cause: p.text()}
+		o := queue.RetryOptions{Delay: p.delay(), MaxFailures: p.Uint64N(3), Error: p.text()}
 		return queue.RetryChange{Receipt: r, Options: o}, "Retry", []any{r, o}
 	case kind < 22:
 		c := queue.ExtendChange{Receipt: r, Lease: p.lease()}
@@ -67,7 +67,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		}
 		return c, "Extend", []any{r, c.Lease}
 	case kind < 24:
-		o := queue.FailOptions{Cause: p.text(), As: pick(p, "", p.id())}
+		o := queue.FailOptions{Error: p.text(), As: pick(p, "", p.id())}
 		return queue.FailChange{Receipt: r, Options: o}, "Fail", []any{r, o}
 	case kind < 25:
 		// An Update cannot migrate, so it gets another change that keeps the receipt.

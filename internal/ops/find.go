@@ -72,7 +72,7 @@ func Find(ctx context.Context, s queue.Store, st queue.Status, id string) (found
 func outcomeOf(e queue.Entry) queue.Outcome {
 	out := queue.Outcome{Ref: e.Ref(), State: e.State, Progress: e.Progress, FailedName: e.FailedName, Namespace: e.Namespace, EndedAt: e.EndedAt}
 	if e.State == queue.Failed {
-		out.Error = e.LastError
+		out.Error = e.Error
 	}
 	return out
 }

@@ -46,7 +46,7 @@ var (
 // the parts that vary between messages: "HTTP 429 for user <n> after <duration>".
 // It keeps numbers that look like status or error codes.
 func Pattern(e queue.Entry) string {
-	line := childRE.ReplaceAllString(Headline(e.LastError), "child <id> $1")
+	line := childRE.ReplaceAllString(Headline(e.Error), "child <id> $1")
 	var out strings.Builder
 	previous := ""
 	end := 0

@@ -51,7 +51,7 @@ func TestGrouping(t *testing.T) {
 	}
 	seen := map[string]string{}
 	for _, row := range rows {
-		pattern := func(text string) string { return Pattern(queue.Entry{ID: "welcome-ann", LastError: text}) }
+		pattern := func(text string) string { return Pattern(queue.Entry{ID: "welcome-ann", Error: text}) }
 		id := groupID(pattern(row[0]))
 		if other, ok := seen[id]; ok {
 			t.Errorf("%q and %q share a group", row[0], other)
@@ -59,7 +59,7 @@ func TestGrouping(t *testing.T) {
 		seen[id] = row[0]
 		for _, text := range row {
 			for _, shown := range []string{pattern(row[0]), Headline(text)} {
-				if !(Filter{Text: shown}).matcher()(queue.Entry{ID: "welcome-ann", LastError: text}) {
+				if !(Filter{Text: shown}).matcher()(queue.Entry{ID: "welcome-ann", Error: text}) {
 					t.Errorf("a search for %q misses %q", shown, text)
 				}
 			}

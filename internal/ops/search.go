@@ -59,7 +59,7 @@ func (f Filter) matcher() func(queue.Entry) bool {
 	}
 	pattern := shape(text)
 	inError := func(e queue.Entry) bool { // as stored, or as a list shows it
-		return contains(e.LastError) || contains(Headline(e.LastError)) ||
+		return contains(e.Error) || contains(Headline(e.Error)) ||
 			pattern != text && strings.Contains(shape(strings.ToLower(Pattern(e))), pattern)
 	}
 	return func(e queue.Entry) bool {

@@ -59,7 +59,7 @@ func TestSearchPages(t *testing.T) {
 
 func TestShortTextSkipsRandomNames(t *testing.T) {
 	const id = "01940312-7403-7abc-8def-0123456ab403"
-	e := queue.Entry{ID: id, FailedName: id + "~f403e9c1.0", Key: "user-77", LastError: "child q/" + id + " failed: HTTP 500"}
+	e := queue.Entry{ID: id, FailedName: id + "~f403e9c1.0", Key: "user-77", Error: "child q/" + id + " failed: HTTP 500"}
 	for text, want := range map[string]bool{
 		"403": false, "500": true, "77": true, id: true, id[:8]: true, id[28:]: true, e.FailedName: true,
 	} {

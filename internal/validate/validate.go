@@ -177,7 +177,7 @@ func LoadOptions(o queue.LoadOptions) (queue.LoadOptions, error) {
 	return o, err
 }
 
-// RetryOptions fills in the defaults and truncates Cause. An invalid option returns
+// RetryOptions fills in the defaults and truncates Error. An invalid option returns
 // ErrInvalid.
 func RetryOptions(o queue.RetryOptions) (queue.RetryOptions, error) {
 	if err := checkDelay(o.Delay); err != nil {
@@ -186,7 +186,7 @@ func RetryOptions(o queue.RetryOptions) (queue.RetryOptions, error) {
 	if o.MaxFailures == 0 {
 		o.MaxFailures = rules.DefaultMaxFailures
 	}
-	o.Cause = rules.CutError(o.Cause)
+	o.Error = rules.CutError(o.Error)
 	return o, nil
 }
 
@@ -200,14 +200,14 @@ func PauseOptions(o queue.PauseOptions) error {
 	return cmp.Or(Group(o.Group), checkRange("For", o.For, rules.MaxLease))
 }
 
-// FailOptions truncates Cause. It returns ErrInvalid if As is not a valid ID.
+// FailOptions truncates Error. It returns ErrInvalid if As is not a valid ID.
 func FailOptions(o queue.FailOptions) (queue.FailOptions, error) {
 	if o.As != "" {
 		if err := rules.CheckID(o.As); err != nil {
 			return o, err
 		}
 	}
-	o.Cause = rules.CutError(o.Cause)
+	o.Error = rules.CutError(o.Error)
 	return o, nil
 }
 

@@ -79,11 +79,11 @@ func TestCheckedKeepsExplicitValues(t *testing.T) {
 	if o, err := LoadOptions(load); err != nil || o != load {
 		t.Errorf("load: %+v, %v", o, err)
 	}
-	retry := queue.RetryOptions{Delay: rules.MaxLease, MaxFailures: 1, Cause: "no"}
+	retry := queue.RetryOptions{Delay: rules.MaxLease, MaxFailures: 1, Error: "no"}
 	if o, err := RetryOptions(retry); err != nil || o != retry {
 		t.Errorf("retry: %+v, %v", o, err)
 	}
-	fail := queue.FailOptions{Cause: "no", As: "a.bad"}
+	fail := queue.FailOptions{Error: "no", As: "a.bad"}
 	if o, err := FailOptions(fail); err != nil || o != fail {
 		t.Errorf("fail: %+v, %v", o, err)
 	}

@@ -20,7 +20,7 @@ type Delivery struct {
 	Group      string     `json:"group,omitempty"`
 	EnqueuedAt time.Time  `json:"enqueued_at"`
 	NotAfter   *time.Time `json:"not_after,omitempty" doc:"the time from which the attempt must not start"`
-	LastError  string     `json:"last_error,omitempty"`
+	Error      string     `json:"error,omitempty"`
 	Failures   uint64     `json:"failures" doc:"earlier attempts that counted as failures"`
 	Expiries   uint64     `json:"expiries" doc:"earlier attempts whose lease expired"`
 
@@ -37,7 +37,7 @@ func DeliveryOf(d queue.Delivery) Delivery {
 	r := d.Receipt
 	return Delivery{
 		r.String(), r.Queue, r.ID, r.Generation, r.Attempt, d.Fence, OrNull(d.Deadline), d.Key, d.Group,
-		d.EnqueuedAt.UTC(), OrNull(d.NotAfter), d.LastError, d.Failures, d.Expiries,
+		d.EnqueuedAt.UTC(), OrNull(d.NotAfter), d.Error, d.Failures, d.Expiries,
 		d.Checkpoint, d.UncountedExpiries, d.Kind, d.Headers, d.Children,
 	}
 }

@@ -22,7 +22,7 @@ type Entry struct {
 	Attempts     uint64     `json:"attempts"`
 	Uncounted    uint64     `json:"uncounted"`
 	Expiries     uint64     `json:"expiries"`
-	LastError    string     `json:"last_error,omitempty"`
+	Error        string     `json:"error,omitempty"`
 	PayloadBytes int64      `json:"payload_bytes"`
 	Object       string     `json:"object,omitempty"`
 
@@ -81,7 +81,7 @@ func EntryOf(e queue.Entry) Entry {
 	l := Entry{
 		Queue: e.Queue, ID: e.ID, Generation: e.Generation, State: string(e.State), Seq: e.Seq,
 		EnqueuedAt: OrNull(e.EnqueuedAt), NotBefore: OrNull(e.NotBefore), NotAfter: OrNull(e.NotAfter), Key: e.Key, Group: e.Group,
-		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
+		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, Error: e.Error,
 		PayloadBytes: e.PayloadBytes, Object: e.Location,
 		Kind: e.Kind, Headers: e.Headers, Priority: e.Priority, Progress: e.Progress, Cancelling: e.Cancelling,
 		Parent: e.Parent, Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild, Doubtful: e.Doubtful,

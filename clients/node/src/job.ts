@@ -52,7 +52,7 @@ export interface Host {
 const maxResultBytes = 16 << 10;
 const maxCheckpointBytes = 64 << 10;
 const maxProgressBytes = 1024;
-const maxCauseLength = 1024;
+const maxErrorLength = 1024;
 const maxCauseDepth = 4;
 const progressEveryMs = 1000;
 
@@ -202,7 +202,7 @@ export class Attempt {
     this.#host.report(error, this.#job);
     await this.#host.send("retry", {
       receipt: this.#receipt,
-      cause: describe(error).slice(0, maxCauseLength),
+      error: describe(error).slice(0, maxErrorLength),
       delay_ms: error instanceof RetryAfter ? error.ms : undefined,
       // Unlike the route fail, retry always finds a free failed name.
       max_failures: error instanceof Fail ? 1 : this.#host.maxFailures,

@@ -850,7 +850,7 @@ export interface components {
             id: string;
             key?: string;
             kind?: string;
-            last_error?: string;
+            error?: string;
             /**
              * Format: date-time
              * @description the time from which the attempt must not start
@@ -956,7 +956,7 @@ export interface components {
             kind?: string;
             /** @description the label that the worker gave in its claim */
             label?: string;
-            last_error?: string;
+            error?: string;
             live_children?: number;
             /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;
@@ -1201,7 +1201,7 @@ export interface components {
              */
             ended_at?: string;
             enqueued_at: string | null;
-            /** @description the line of last_error that says what went wrong */
+            /** @description the line of error that says what went wrong */
             error_headline?: string;
             expiries: number;
             /** Format: date-time */
@@ -1220,7 +1220,7 @@ export interface components {
             kind?: string;
             /** @description the label that the worker gave in its claim */
             label?: string;
-            last_error?: string;
+            error?: string;
             live_children?: number;
             /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;
@@ -1705,7 +1705,7 @@ export interface components {
             kind?: string;
             /** @description the label that the worker gave in its claim */
             label?: string;
-            last_error?: string;
+            error?: string;
             live_children?: number;
             /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;

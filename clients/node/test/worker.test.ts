@@ -9,7 +9,7 @@ serverTest("what a handler throws decides what happens", async (f) => {
   const seen: unknown[] = [];
   f.work(
     (job) => {
-      seen.push([job.failures, job.last_error]);
+      seen.push([job.failures, job.error]);
       throw thrown[job.attempt - 1];
     },
     { maxFailures: 2 },

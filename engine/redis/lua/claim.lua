@@ -125,7 +125,7 @@ function Queue:deliver(id, s, o, out)
   if m.Meta then d.Group, d.NotAfter = m.Meta.Group, m.Meta.NotAfter end
   if m.Meta then d.Kind, d.Headers, d.Children = m.Meta.Kind, m.Meta.Headers, m.Meta.Children end
   if checkpoint then d.Checkpoint, d.UncountedExpiries = checkpoint, m.Meta.UncountedExpiries end
-  if m.Attempts > 1 or m.LastError ~= '' then d.LastError, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end
+  if m.Attempts > 1 or m.LastError ~= '' then d.Error, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end
   out.Deliveries[#out.Deliveries + 1], tx.delivered = d, tx.delivered + 1
   return true
 end

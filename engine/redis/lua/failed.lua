@@ -16,8 +16,8 @@ function tx.fail(r, o)
   local taken = q:checkFailedName(name)
   if taken then refuse('failedExists', name, taken.Queue, taken.ID) end
   local m = copyMessage(s.Claimed)
-  if o.Cause ~= '' then m.LastError = o.Cause end
-  q:recordAttempt(r.ID, s.Claimed, 'failed', o.Cause)
+  if o.Error ~= '' then m.LastError = o.Error end
+  q:recordAttempt(r.ID, s.Claimed, 'failed', o.Error)
   q:finish(r.ID, s, s.Claimed, 'Failed', q:addFailed(q.Namespace, name, r.ID, m, tx.now))
   return name
 end

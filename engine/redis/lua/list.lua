@@ -2,7 +2,7 @@ function tx.entry(name, id, m)
   local e = {
     Queue = name, ID = id, Generation = m.Generation, State = tx.stateOf(m), Seq = m.Seq,
     EnqueuedAt = m.EnqueuedAt, NotBefore = m.NotBefore, Key = m.Key,
-    Attempts = m.Attempts, Uncounted = m.Uncounted, Expiries = m.Expiries, LastError = m.LastError,
+    Attempts = m.Attempts, Uncounted = m.Uncounted, Expiries = m.Expiries, Error = m.LastError,
     PayloadBytes = m.Size, Returned = m.Returned,
   }
   local x = m.Meta
@@ -29,7 +29,7 @@ end
 
 function tx.withPayload(e, m)
   local payload, checkpoint, part, damage = tx.contents(m)
-  if damage then e.LastError = 'damaged ' .. part .. ': ' .. damage end
+  if damage then e.Error = 'damaged ' .. part .. ': ' .. damage end
   e.Payload, e.Checkpoint = payload, checkpoint
   e.History = tx.queue(e.Queue):history(m)
   return e

@@ -64,13 +64,13 @@ function tx.retry(r, o)
   local m, out = unreaped(s.Claimed), {Queue = r.Queue, ID = r.ID, Attempt = r.Attempt}
   out.Cancelled = q:finishIfCancelled(r.ID, s)
   if out.Cancelled then return out end
-  if o.Cause ~= '' then m.LastError = o.Cause end
+  if o.Error ~= '' then m.LastError = o.Error end
   if failures(m) >= o.MaxFailures then
-    q:recordAttempt(r.ID, s.Claimed, 'failed', o.Cause)
+    q:recordAttempt(r.ID, s.Claimed, 'failed', o.Error)
     out.FailedName = q:giveUp(r.ID, s, m)
     return out
   end
-  q:recordAttempt(r.ID, s.Claimed, 'retried', o.Cause)
+  q:recordAttempt(r.ID, s.Claimed, 'retried', o.Error)
   m.Returned, m.Lease = 'retried', nil
   tx.trackUnhandled(m)
   tx.setDelay(m, o.Delay)

@@ -82,7 +82,7 @@ func (s *fixture) extend(r queue.Receipt, lease time.Duration) time.Time {
 
 func (s *fixture) fail(r queue.Receipt, cause string) string {
 	s.Helper()
-	name, err := s.Store.Fail(s.ctx, r, queue.FailOptions{Cause: cause})
+	name, err := s.Store.Fail(s.ctx, r, queue.FailOptions{Error: cause})
 	s.must(err)
 	return name
 }

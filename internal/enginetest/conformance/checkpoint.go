@@ -112,7 +112,7 @@ func checkpointExpiries(s *fixture) {
 	equal(s, "failed name", s.interrupt("3", 3).FailedName, "") // the same bytes
 	equal(s, "failed name", s.interrupt("3", 3).FailedName, "a")
 	e := s.showFailed("a")
-	equal(s, "last error", e.LastError, "lease expired 6 times, 3 of them since the checkpoint last changed")
+	equal(s, "last error", e.Error, "lease expired 6 times, 3 of them since the checkpoint last changed")
 	equal(s, "uncounted expiries", e.UncountedExpiries, 3)
 }
 

@@ -46,7 +46,7 @@ func claimDelivery(s *fixture) {
 	}
 	equal(s, "payload", string(d.Payload), string(payloadOf("a")))
 	equal(s, "key", d.Key, "k")
-	equal(s, "last error", d.LastError, "")
+	equal(s, "last error", d.Error, "")
 	equal(s, "failures and expiries", d.Failures+d.Expiries, 0)
 	equal(s, "attempt", d.Attempt(), 1)
 	s.sameTime("deadline", d.Deadline, s.Now().Add(90*time.Second))

@@ -89,7 +89,7 @@ func (c *workerPool) settle(ctx context.Context, store queue.Store, d queue.Deli
 	}
 	switch first := d.Attempt() == 1; {
 	case first && n%5 == 1:
-		_, err = store.Retry(ctx, d.Receipt, queue.RetryOptions{Cause: "no"})
+		_, err = store.Retry(ctx, d.Receipt, queue.RetryOptions{Error: "no"})
 		return err
 	case first && n%5 == 2:
 		return store.Release(ctx, d.Receipt, queue.ReleaseOptions{})
@@ -98,7 +98,7 @@ func (c *workerPool) settle(ctx context.Context, store queue.Store, d queue.Deli
 		return err
 	case n%20 == 4:
 		c.begun.Add(1)
-		_, err = store.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "no"})
+		_, err = store.Fail(ctx, d.Receipt, queue.FailOptions{Error: "no"})
 		return err
 	}
 	if _, twice := c.acked.LoadOrStore(d.Receipt.ID, true); twice {

@@ -21,7 +21,7 @@ var endings = []ending{
 	{"ack with a result", queue.Completed, `{"n": 1.0}`, func(s *fixture) { s.complete(mail, "a", `{"n": 1.0}`) }},
 	{"ack after cancel", queue.Completed, "", func(s *fixture) { s.ack(s.cancelling()) }},
 	{"fail", queue.Failed, "no", func(s *fixture) { s.fail(s.running(), "no") }},
-	{"last retry", queue.Failed, "no", func(s *fixture) { s.retry(s.running(), queue.RetryOptions{MaxFailures: 1, Cause: "no"}) }},
+	{"last retry", queue.Failed, "no", func(s *fixture) { s.retry(s.running(), queue.RetryOptions{MaxFailures: 1, Error: "no"}) }},
 	{"last expiry", queue.Failed, "lease expired 1 times", func(s *fixture) {
 		s.running()
 		s.Advance(minute)

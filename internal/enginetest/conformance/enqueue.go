@@ -41,7 +41,7 @@ func enqueueAccepted(s *fixture) {
 	equal(s, "key", got.Key, "k")
 	equal(s, "attempts", got.Attempts, 0)
 	equal(s, "returned", got.Returned, "")
-	equal(s, "last error", got.LastError, "")
+	equal(s, "last error", got.Error, "")
 	equal(s, "payload", string(got.Payload), string(payloadOf("a")))
 	s.sameTime("enqueued at", got.EnqueuedAt, s.Now())
 	s.sameTime("not before", got.NotBefore, time.Time{})

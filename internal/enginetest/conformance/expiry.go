@@ -85,7 +85,7 @@ func expiryRunning(s *fixture) {
 	s.cannotLoad(mail, "reaped", queue.ErrNotFound) // its lease has ended
 
 	s.ack(ds[0].Receipt)
-	back := s.retry(ds[1].Receipt, queue.RetryOptions{Cause: "HTTP 502", Delay: minute})
+	back := s.retry(ds[1].Receipt, queue.RetryOptions{Error: "HTTP 502", Delay: minute})
 	equal(s, "expired by the retry", back.Expired && back.NotBefore.IsZero(), true)
 	s.wantOutcome(es[1].Ref(), queue.Expired, "expired; last error: HTTP 502")
 	equal(s, "expired by the release", s.update(queue.ReleaseChange{Receipt: ds[2].Receipt})[0].Returned.Expired, true)
@@ -212,7 +212,7 @@ func expiryWrongClock(s *fixture) {
 	s.whileAhead(year, func() { s.takes(mail, 1, "") })
 	s.whileAhead(time.Unix(10, 0).Sub(s.Now()), func() { s.put(mail, "b", ttl(time.Hour)) })
 	s.takes(mail, 1, "")
-	equal(s, "error", s.showFailed("b").LastError, "expired, but the clock may be wrong")
+	equal(s, "error", s.showFailed("b").Error, "expired, but the clock may be wrong")
 	s.reprocess("a")
 	s.reprocess("b")
 	s.takes(mail, 2, "a b")

@@ -27,7 +27,7 @@ func failUnderID(s *fixture) {
 	equal(s, "failed name", s.fail(d.Receipt, "no such address"), "a")
 	got := s.showFailed("a")
 	if got.Queue != mail || got.ID != "a" || got.Generation != e.Generation || got.State != queue.Failed || got.Key != "k" ||
-		got.FailedName != "a" || got.Namespace != "" || got.Attempts != 1 || got.LastError != "no such address" {
+		got.FailedName != "a" || got.Namespace != "" || got.Attempts != 1 || got.Error != "no such address" {
 		s.Fatalf("got %s", entryLine(got))
 	}
 	equal(s, "payload", string(got.Payload), string(payloadOf("a")))
@@ -44,8 +44,8 @@ func failTaken(s *fixture) {
 	s.fail(s.take(mail, "a").Receipt, "first")
 	s.put(spool, "a", withPayload("2"))
 	d := s.take(spool, "a")
-	s.refuses(queue.ErrFailedExists, func() error { return errOf(s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{Cause: "second"})) })
-	name, err := s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{Cause: "second", As: "b"})
+	s.refuses(queue.ErrFailedExists, func() error { return errOf(s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{Error: "second"})) })
+	name, err := s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{Error: "second", As: "b"})
 	s.must(err)
 	equal(s, "failed name", name, "b")
 	equal(s, "payloads", string(s.showFailed("a").Payload)+string(s.showFailed("b").Payload), "12")
@@ -53,16 +53,16 @@ func failTaken(s *fixture) {
 
 func failNoCause(s *fixture) {
 	s.put(mail, "a")
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: "before"})
 	s.fail(s.take(mail, "a").Receipt, "")
-	equal(s, "last error", s.showFailed("a").LastError, "before")
+	equal(s, "last error", s.showFailed("a").Error, "before")
 }
 
 func failTruncatesCause(s *fixture) {
 	s.put(mail, "a")
 	long := strings.Repeat("é", rules.MaxErrorBytes/2-1) + "x\u2028 tail"
 	s.fail(s.take(mail, "a").Receipt, long)
-	equal(s, "last error", s.showFailed("a").LastError, rules.CutError(long))
+	equal(s, "last error", s.showFailed("a").Error, rules.CutError(long))
 }
 
 func failPurge(s *fixture) {

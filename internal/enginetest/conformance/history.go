@@ -39,7 +39,7 @@ func (s *fixture) attempt(label string) queue.Receipt {
 func historyOfEveryEnding(s *fixture) {
 	s.put(mail, "a", retain(time.Hour))
 	start := s.Now()
-	s.retry(s.attempt("first"), queue.RetryOptions{Cause: "501"})
+	s.retry(s.attempt("first"), queue.RetryOptions{Error: "501"})
 	s.retry(s.attempt(""), queue.RetryOptions{})
 	s.release(s.attempt(""), 0)
 	s.release(s.attempt(""), minute)
@@ -86,7 +86,7 @@ func historyLastAttempt(s *fixture) {
 		end  func(queue.Receipt)
 		want string
 	}{
-		{func(r queue.Receipt) { s.retry(r, queue.RetryOptions{MaxFailures: 1, Cause: "no"}) }, "failed no"},
+		{func(r queue.Receipt) { s.retry(r, queue.RetryOptions{MaxFailures: 1, Error: "no"}) }, "failed no"},
 		{func(r queue.Receipt) { s.reap(queue.ReapOptions{Receipt: &r, MaxExpiries: 1}) }, "reaped an operator ended the lease"},
 		{func(r queue.Receipt) { s.clear(mail, true, 1) }, "cancelled"},
 		{func(r queue.Receipt) {
@@ -103,7 +103,7 @@ func historyLastAttempt(s *fixture) {
 
 func historyBoundedEntries(s *fixture) {
 	s.put(mail, "a")
-	s.retry(s.attempt(""), queue.RetryOptions{Cause: "501"})
+	s.retry(s.attempt(""), queue.RetryOptions{Error: "501"})
 	for range rules.MaxHistory + 1 {
 		s.release(s.attempt(""), minute)
 	}
@@ -116,7 +116,7 @@ func historyBoundedEntries(s *fixture) {
 func historyBoundedText(s *fixture) {
 	s.put(mail, "a")
 	for range 9 {
-		s.retry(s.attempt("w"), queue.RetryOptions{Cause: strings.Repeat("€", 300)})
+		s.retry(s.attempt("w"), queue.RetryOptions{Error: strings.Repeat("€", 300)})
 	}
 	s.release(s.attempt("w"), minute)
 	history := s.entry(mail, "a").History

@@ -135,7 +135,7 @@ func outcomeOfFailed(s *fixture) {
 	s.reprocess("a")
 	s.wantOutcome(a, queue.Ready, "")
 	s.keepFailedIn(mail, "aside")
-	s.update(queue.FailChange{Receipt: s.running(), Options: queue.FailOptions{As: "b", Cause: "second"}})
+	s.update(queue.FailChange{Receipt: s.running(), Options: queue.FailOptions{As: "b", Error: "second"}})
 	out := s.outcome(a)
 	s.must(byname.Purge(s.ctx, s.Store, out.FailedName, queue.PurgeOptions{Namespace: out.Namespace}))
 	s.wantOutcome(a, queue.Failed, "second")

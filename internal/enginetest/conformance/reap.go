@@ -59,7 +59,7 @@ func reapAtDeadline(s *fixture) {
 
 func reapResult(s *fixture) {
 	s.put(mail, "a")
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: "before"})
 	s.take(mail, "a")
 	s.Advance(minute)
 	if r, want := s.reapOne(), (queue.Returned{Queue: mail, ID: "a", Attempt: 2, Cause: queue.ReapedByDeadline, Expiries: 1}); r != want {
@@ -68,7 +68,7 @@ func reapResult(s *fixture) {
 	e := s.entry(mail, "a")
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Ready, "reaped"))
 	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{2, 0, 1})
-	equal(s, "last error", e.LastError, "before")
+	equal(s, "last error", e.Error, "before")
 	s.sameTime("not before", e.NotBefore, time.Time{})
 	s.wantGauges(mail, gauges{ready: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 2, Retried: 1, Reaped: 1})
@@ -133,7 +133,7 @@ func reapKeepsPosition(s *fixture) {
 
 func reapCap(s *fixture) {
 	s.put(mail, "a")
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: "before"})
 	o := queue.ReapOptions{MaxExpiries: 2}
 	s.take(mail, "a")
 	s.Advance(minute)
@@ -147,8 +147,8 @@ func reapCap(s *fixture) {
 	}
 	e := s.showFailed("a")
 	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{4, 1, 2})
-	if !strings.HasPrefix(e.LastError, "lease expired 2 times") {
-		s.Fatalf("the last error is %q", e.LastError)
+	if !strings.HasPrefix(e.Error, "lease expired 2 times") {
+		s.Fatalf("the last error is %q", e.Error)
 	}
 	s.wantGauges(mail, gauges{failed: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 4, Retried: 1, Released: 1, Reaped: 2, Failed: 1})

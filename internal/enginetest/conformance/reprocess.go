@@ -23,7 +23,7 @@ var reprocessCases = []testCase{
 func reprocessKeepsPosition(s *fixture) {
 	s.puts(mail, "a", "b")
 	first := s.entry(mail, "a")
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: "before"})
 	s.take(mail, "a")
 	s.Advance(minute)
 	s.reapOne()
@@ -35,7 +35,7 @@ func reprocessKeepsPosition(s *fixture) {
 	equal(s, "sequence", e.Seq, first.Seq)
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Ready, "reprocessed"))
 	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{3, 3, 0})
-	equal(s, "last error", e.LastError, "no")
+	equal(s, "last error", e.Error, "no")
 	equal(s, "payload", string(e.Payload), string(payloadOf("a")))
 	s.sameTime("enqueued at", e.EnqueuedAt, first.EnqueuedAt)
 	s.wantGauges(mail, gauges{ready: 2})
@@ -44,7 +44,7 @@ func reprocessKeepsPosition(s *fixture) {
 	ds := s.takes(mail, 5, "a b")
 	equal(s, "attempt", ds[0].Attempt(), 4)
 	equal(s, "failures and expiries", ds[0].Failures+ds[0].Expiries, 0)
-	equal(s, "last error", ds[0].LastError, "no")
+	equal(s, "last error", ds[0].Error, "no")
 }
 
 // The failed name of a message says nothing about its queue or ID.

@@ -25,18 +25,18 @@ var retryCases = []testCase{
 func retryAtOnce(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.take(mail, "a")
-	r := s.retry(d.Receipt, queue.RetryOptions{Cause: "smtp: 550"})
+	r := s.retry(d.Receipt, queue.RetryOptions{Error: "smtp: 550"})
 	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 1}); r != want {
 		s.Fatalf("got %+v, want %+v", r, want)
 	}
 	e := s.entry(mail, "a")
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Ready, "retried"))
-	equal(s, "last error", e.LastError, "smtp: 550")
+	equal(s, "last error", e.Error, "smtp: 550")
 	s.sameTime("not before", e.NotBefore, time.Time{})
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1, Retried: 1})
 	d = s.take(mail, "a")
 	equal(s, "failures", d.Failures, 1)
-	equal(s, "last error", d.LastError, "smtp: 550")
+	equal(s, "last error", d.Error, "smtp: 550")
 }
 
 func retryDelay(s *fixture) {
@@ -57,32 +57,32 @@ func retryDelay(s *fixture) {
 
 func retryNoCause(s *fixture) {
 	s.put(mail, "a")
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "first"})
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: "first"})
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{})
-	equal(s, "last error", s.entry(mail, "a").LastError, "first")
+	equal(s, "last error", s.entry(mail, "a").Error, "first")
 	s.release(s.take(mail, "a").Receipt, 0)
-	equal(s, "last error", s.entry(mail, "a").LastError, "first")
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "second"})
-	equal(s, "last error", s.entry(mail, "a").LastError, "second")
+	equal(s, "last error", s.entry(mail, "a").Error, "first")
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: "second"})
+	equal(s, "last error", s.entry(mail, "a").Error, "second")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1})
-	equal(s, "last error", s.showFailed("a").LastError, "second")
+	equal(s, "last error", s.showFailed("a").Error, "second")
 }
 
 func retryTruncatesCause(s *fixture) {
 	long := strings.Repeat("x", rules.MaxErrorBytes-2) + "\U0001f4ec tail"
 	s.put(mail, "a")
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: long})
-	equal(s, "last error", s.entry(mail, "a").LastError, long[:rules.MaxErrorBytes-2])
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: long})
+	equal(s, "last error", s.entry(mail, "a").Error, long[:rules.MaxErrorBytes-2])
 	odd := "line 1\nline 2\x00\xff\"<&>"
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: odd})
-	equal(s, "last error", s.entry(mail, "a").LastError, strings.ToValidUTF8(odd, "\ufffd"))
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: long, MaxFailures: 1})
-	equal(s, "last error", s.showFailed("a").LastError, long[:rules.MaxErrorBytes-2])
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: odd})
+	equal(s, "last error", s.entry(mail, "a").Error, strings.ToValidUTF8(odd, "\ufffd"))
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Error: long, MaxFailures: 1})
+	equal(s, "last error", s.showFailed("a").Error, long[:rules.MaxErrorBytes-2])
 }
 
 func retryCap(s *fixture) {
 	s.put(mail, "a")
-	o := queue.RetryOptions{MaxFailures: 3, Delay: minute, Cause: "no"}
+	o := queue.RetryOptions{MaxFailures: 3, Delay: minute, Error: "no"}
 	for range 2 {
 		equal(s, "failed name", s.retry(s.take(mail, "a").Receipt, o).FailedName, "")
 		s.Advance(minute)
@@ -94,7 +94,7 @@ func retryCap(s *fixture) {
 	}
 	e := s.showFailed("a")
 	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{3, 0, 0})
-	equal(s, "last error", e.LastError, "no")
+	equal(s, "last error", e.Error, "no")
 	equal(s, "generation", e.Generation, d.Receipt.Generation)
 	s.wantGauges(mail, gauges{failed: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 3, Retried: 2, Failed: 1})
@@ -142,7 +142,7 @@ func retryReaped(s *fixture) {
 	d := s.take(mail, "a")
 	s.Advance(minute)
 	s.reapOne()
-	r := s.retry(d.Receipt, queue.RetryOptions{Delay: minute, Cause: "late, but it failed"})
+	r := s.retry(d.Receipt, queue.RetryOptions{Delay: minute, Error: "late, but it failed"})
 	s.sameTime("not before", r.NotBefore, s.Now().Add(minute))
 	e := s.entry(mail, "a")
 	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{1, 0, 0})
@@ -162,7 +162,7 @@ func retryFreeName(s *fixture) {
 	s.fail(s.take(mail, "a").Receipt, "first")
 	e := s.put(mail, "a", withPayload("2"))
 	want := "a~" + e.Generation
-	r := s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1, Cause: "second"})
+	r := s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1, Error: "second"})
 	equal(s, "failed name", r.FailedName, want)
 	s.must(rules.CheckFailedName(r.FailedName))
 	equal(s, "payloads", string(s.showFailed("a").Payload)+string(s.showFailed(want).Payload), "12")

@@ -42,9 +42,9 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 	return []queue.Change{
 		queue.AckChange{Receipt: ds[0].Receipt},
 		queue.ReleaseChange{Receipt: ds[1].Receipt, Options: queue.ReleaseOptions{Delay: minute}},
-		queue.RetryChange{Receipt: ds[2].Receipt, Options: queue.RetryOptions{Cause: "after", MaxFailures: 1}},
+		queue.RetryChange{Receipt: ds[2].Receipt, Options: queue.RetryOptions{Error: "after", MaxFailures: 1}},
 		queue.ExtendChange{Receipt: ds[3].Receipt, Lease: minute},
-		queue.FailChange{Receipt: ds[4].Receipt, Options: queue.FailOptions{Cause: "after"}},
+		queue.FailChange{Receipt: ds[4].Receipt, Options: queue.FailOptions{Error: "after"}},
 		queue.EnqueueChange{Queue: mail, Message: message("new")},
 		queue.EnqueueChange{Queue: mail, Message: message("pending", ifExists(queue.Replace))},
 		queue.EnqueueChange{Queue: "unheard/of", Message: message("new", withPayload(blank(100_000)))},

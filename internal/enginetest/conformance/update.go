@@ -35,9 +35,9 @@ func updateEvery(s *fixture) {
 	out := s.update(
 		queue.AckChange{Receipt: ds[0].Receipt},
 		queue.ReleaseChange{Receipt: ds[1].Receipt, Options: queue.ReleaseOptions{Delay: minute}},
-		queue.RetryChange{Receipt: ds[2].Receipt, Options: queue.RetryOptions{Delay: minute, Cause: "no"}},
+		queue.RetryChange{Receipt: ds[2].Receipt, Options: queue.RetryOptions{Delay: minute, Error: "no"}},
 		queue.ExtendChange{Receipt: ds[3].Receipt, Lease: time.Hour},
-		queue.FailChange{Receipt: ds[4].Receipt, Options: queue.FailOptions{Cause: "never", As: "e.bad"}},
+		queue.FailChange{Receipt: ds[4].Receipt, Options: queue.FailOptions{Error: "never", As: "e.bad"}},
 		queue.EnqueueChange{Queue: spool, Message: message("x", key("k"), s.after(minute))},
 		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 3, Lease: minute, Label: "w"}},
 		queue.CursorChange{Queue: mail, Cursor: "offset 6"},
@@ -58,8 +58,8 @@ func updateEvery(s *fixture) {
 	s.must(err)
 	equal(s, "cursor", cursor, "offset 6")
 	equal(s, "b's returned", s.entry(mail, "b").Returned, "released")
-	equal(s, "c's last error", s.entry(mail, "c").LastError, "no")
-	equal(s, "e's last error", s.showFailed("e.bad").LastError, "never")
+	equal(s, "c's last error", s.entry(mail, "c").Error, "no")
+	equal(s, "e's last error", s.showFailed("e.bad").Error, "never")
 	s.wantGauges(mail, gauges{scheduled: 2, processing: 2, failed: 1})
 	s.wantGauges(spool, gauges{scheduled: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 6, Claimed: 6, Completed: 1, Released: 1, Retried: 1, Failed: 1})

@@ -68,7 +68,7 @@ func flowOf(st Step) queue.Flow {
 }
 
 func retryOptions(st Step) queue.RetryOptions {
-	return queue.RetryOptions{Delay: st.Delay, MaxFailures: st.Most, Cause: st.Cause}
+	return queue.RetryOptions{Delay: st.Delay, MaxFailures: st.Most, Error: st.Error}
 }
 
 func update(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
@@ -119,7 +119,7 @@ func change(st Step) (queue.Change, error) {
 	case Extend:
 		return queue.ExtendChange{Receipt: r, Lease: leaseOf(st)}, nil
 	case Fail:
-		return queue.FailChange{Receipt: r, Options: queue.FailOptions{Cause: st.Cause, As: st.As}}, nil
+		return queue.FailChange{Receipt: r, Options: queue.FailOptions{Error: st.Error, As: st.As}}, nil
 	case EnqueueFlow:
 		return flowOf(st), nil
 	case Cancel:

@@ -152,7 +152,7 @@ func (m *Model) take(x *message, st Step, got Delivered) Delivered {
 	m.takeTurn(x)
 	return Delivered{
 		Receipt: m.receipt(x, got.Receipt), Content: x.content, Key: x.key, Group: x.group, Fence: x.fence,
-		Deadline: x.deadline, EnqueuedAt: x.enqueuedAt, LastError: x.lastError,
+		Deadline: x.deadline, EnqueuedAt: x.enqueuedAt, Error: x.lastError,
 		Failures: failures, Expiries: x.expiries, UncountedExpiries: x.uncountedExpiries, Children: x.children,
 	}
 }

@@ -238,12 +238,12 @@ func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 	case Retry:
 		st.Delay = x.delay(rng)
 		st.Most = pick[uint64](rng, 0, 0, 1, 2)
-		st.Cause = pick(rng, "", "injected error", "another")
+		st.Error = pick(rng, "", "injected error", "another")
 	case Extend:
 		x.lease(&st, rng)
 		st.Holder = ""
 	case Fail:
-		st.Cause = pick(rng, "", "never")
+		st.Error = pick(rng, "", "never")
 		st.As = pick(rng, "", "", pick(rng, x.IDs...))
 	case Migrate, SaveCheckpoint:
 		st.Version = 1 + rng.IntN(3)

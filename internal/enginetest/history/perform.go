@@ -70,7 +70,7 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 		}
 		return a, a.deliver(d)
 	case Fail:
-		a.Failed, err = s.Fail(ctx, r, queue.FailOptions{Cause: st.Cause, As: st.As})
+		a.Failed, err = s.Fail(ctx, r, queue.FailOptions{Error: st.Error, As: st.As})
 	case Claim, Ack, Release, Retry, Extend, EnqueueFlow, Cancel, RunNow:
 		var out queue.Applied
 		out, err = single(ctx, s, st, r)
@@ -195,7 +195,7 @@ func (a *Result) deliver(ds ...queue.Delivery) error {
 		a.Deliveries = append(a.Deliveries, Delivered{
 			Receipt: d.Receipt.String(), Content: content, Children: d.Children, Key: d.Key, Group: d.Group, Fence: d.Fence,
 			Deadline: millis(d.Deadline), EnqueuedAt: millis(d.EnqueuedAt),
-			LastError: errorText(d.LastError), Failures: d.Failures, Expiries: d.Expiries, UncountedExpiries: d.UncountedExpiries,
+			Error: errorText(d.Error), Failures: d.Failures, Expiries: d.Expiries, UncountedExpiries: d.UncountedExpiries,
 		})
 	}
 	return nil

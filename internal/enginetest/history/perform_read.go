@@ -83,7 +83,7 @@ func entry(e queue.Entry) (Entry, error) {
 	s := Entry{
 		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key, Group: e.Group,
 		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore), NotAfter: millis(e.NotAfter),
-		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: errorText(e.LastError),
+		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, Error: errorText(e.Error),
 		Returned: e.Returned, Fence: e.Fence, Deadline: millis(e.Deadline), Overdue: e.Overdue,
 		Failed: e.FailedName, Space: e.Namespace, EndedAt: millis(e.EndedAt),
 		Priority: e.Priority, Cancelling: e.Cancelling,

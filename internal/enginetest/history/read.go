@@ -117,7 +117,7 @@ func (m *Model) entry(x *message, got Entry) Entry {
 	m.learn(x, got.ID, got.Gen)
 	s := Entry{
 		Queue: x.queue, ID: x.id, Gen: x.gen, Key: x.key, Group: x.group, EnqueuedAt: x.enqueuedAt, Priority: x.priority,
-		Attempts: x.attempts, Uncounted: x.uncounted, Expiries: x.expiries, LastError: x.lastError,
+		Attempts: x.attempts, Uncounted: x.uncounted, Expiries: x.expiries, Error: x.lastError,
 		NotBefore: x.notBefore, NotAfter: x.notAfter, Children: x.children, LostChild: m.hasChild(x, (*message).lostChild),
 	}
 	for _, child := range m.childrenOf(x) {

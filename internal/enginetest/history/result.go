@@ -69,7 +69,7 @@ type Delivered struct {
 	Fence      uint64  `json:"fence"`
 	Deadline   int64   `json:"deadline,omitempty"`
 	EnqueuedAt int64   `json:"enqueued_at"`
-	LastError  string  `json:"last_error,omitempty"`
+	Error      string  `json:"error,omitempty"`
 	Failures   uint64  `json:"failures,omitempty"`
 	Expiries   uint64  `json:"expiries,omitempty"`
 
@@ -101,7 +101,7 @@ type Entry struct {
 	Attempts   uint64      `json:"attempts,omitempty"`
 	Uncounted  uint64      `json:"uncounted,omitempty"`
 	Expiries   uint64      `json:"expiries,omitempty"`
-	LastError  string      `json:"last_error,omitempty"`
+	Error      string      `json:"error,omitempty"`
 	Returned   string      `json:"returned,omitempty"`
 	Receipt    string      `json:"receipt,omitempty"`
 	Fence      uint64      `json:"fence,omitempty"`

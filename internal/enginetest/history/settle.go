@@ -68,13 +68,13 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		m.endIfLate(x)
 	case Retry:
 		x.expiries = counted
-		x.lastError = cmp.Or(st.Cause, x.lastError)
+		x.lastError = cmp.Or(st.Error, x.lastError)
 		if x.attempts-x.uncounted-x.expiries >= cmp.Or(st.Most, rules.DefaultMaxFailures) {
-			m.endAttempt(x, "failed", st.Cause)
+			m.endAttempt(x, "failed", st.Error)
 			want.Failed = m.fail(x, got.Failed)
 			return want
 		}
-		m.endAttempt(x, "retried", st.Cause)
+		m.endAttempt(x, "retried", st.Error)
 		x.phase = retried
 		x.notBefore = m.later(st.Delay)
 		q.counters.Retried++
@@ -106,10 +106,10 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		if m.failedAs(q.namespace, name) != nil {
 			return refused(queue.ErrFailedExists)
 		}
-		x.lastError = cmp.Or(st.Cause, x.lastError)
+		x.lastError = cmp.Or(st.Error, x.lastError)
 		x.namespace = q.namespace
 		x.as = name
-		m.endAttempt(x, "failed", st.Cause)
+		m.endAttempt(x, "failed", st.Error)
 		m.end(x, failed)
 		want.Failed = name
 	case Migrate:

@@ -87,7 +87,7 @@ type Step struct {
 
 	Delay   time.Duration `json:"delay,omitempty"`   // enqueue, release, retry, pause, advance
 	Most    uint64        `json:"most,omitempty"`    // MaxFailures or MaxExpiries
-	Cause   string        `json:"cause,omitempty"`   // retry, fail
+	Error   string        `json:"error,omitempty"`   // retry, fail
 	As      string        `json:"as,omitempty"`      // fail
 	Leased  bool          `json:"leased,omitempty"`  // clear
 	Version int           `json:"version,omitempty"` // migrate, save checkpoint; ack: the result

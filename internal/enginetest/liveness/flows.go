@@ -125,7 +125,7 @@ func (p *producer) reprocessAll() {
 		if j == nil {
 			continue // a follow-up or tick that no worker has reported
 		}
-		p.failed(j, e.LastError)
+		p.failed(j, e.Error)
 		if j.crashes == 0 && !j.oversized {
 			names = append(names, e.FailedName)
 			jobs = append(jobs, j)

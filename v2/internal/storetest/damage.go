@@ -47,7 +47,7 @@ func GoodStore(t *testing.T) string {
 	Must(t, err)
 	MustEnqueue(t, s, "mail", Small("a"), Small("b"), Small("c"))
 	claimed := MustClaim(t, s, "mail", queue.ClaimOptions{})
-	Must(t, Second(s.Fail(t.Context(), claimed[0].Receipt, queue.FailOptions{Cause: "no"})))
+	Must(t, Second(s.Fail(t.Context(), claimed[0].Receipt, queue.FailOptions{Error: "no"})))
 	id := s.ID()
 	Must(t, s.Close())
 	for _, file := range []string{disk.FormatFile, disk.StateFile} {

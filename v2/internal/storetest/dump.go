@@ -158,5 +158,5 @@ func describe(e queue.Entry) string {
 		payload += " checkpoint=" + string(e.Checkpoint)
 	}
 	return fmt.Sprintf("%s %s %s seq=%d attempts=%d uncounted=%d expiries=%d back=%q deadline=%d label=%q fence=%d key=%q error=%q %s",
-		e.ID, e.State, e.NotBefore.UTC(), e.Seq, e.Attempts, e.Uncounted, e.Expiries, e.Returned, e.Deadline.UnixMilli(), e.Label, e.Fence, e.Key, e.LastError, payload)
+		e.ID, e.State, e.NotBefore.UTC(), e.Seq, e.Attempts, e.Uncounted, e.Expiries, e.Returned, e.Deadline.UnixMilli(), e.Label, e.Fence, e.Key, e.Error, payload)
 }

@@ -59,7 +59,7 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 		{"claim", take(6)},
 		{"ack", func() error { return s.Ack(ctx, held[0].Receipt) }},
 		{"release", func() error { return s.Release(ctx, held[1].Receipt, queue.ReleaseOptions{}) }},
-		{"fail", func() error { _, err := s.Fail(ctx, held[3].Receipt, queue.FailOptions{Cause: "c"}); return err }},
+		{"fail", func() error { _, err := s.Fail(ctx, held[3].Receipt, queue.FailOptions{Error: "c"}); return err }},
 		{"migrate", func() error { return s.Migrate(ctx, held[4].Receipt, MigrateTo(`[2]`)) }},
 		{"load", func() error {
 			return Second(s.Load(ctx, "mail", held[4].Receipt.ID, queue.LoadOptions{}))
@@ -155,7 +155,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 		{"claim with a holder", take(4, queue.ClaimOptions{Lease: time.Hour})},
 		{"extend", func() error { _, err := s.Extend(ctx, held[0].Receipt, 2*time.Hour); return err }},
 		{"retry", func() error {
-			return Second(s.Retry(ctx, held[0].Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "c"}))
+			return Second(s.Retry(ctx, held[0].Receipt, queue.RetryOptions{Delay: time.Hour, Error: "c"}))
 		}},
 		{"retry at the cap", func() error {
 			return Second(s.Retry(ctx, held[1].Receipt, queue.RetryOptions{MaxFailures: 1}))

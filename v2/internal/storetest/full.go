@@ -65,7 +65,7 @@ func NewFullStore(t *testing.T, o holdfast.Options) *FullStore {
 	MustEnqueue(t, s, "mail", Small("bad"))
 	bad, err := s.Load(t.Context(), "mail", "bad", queue.LoadOptions{})
 	Must(t, err)
-	_, err = s.Fail(t.Context(), bad.Receipt, queue.FailOptions{Cause: "no"})
+	_, err = s.Fail(t.Context(), bad.Receipt, queue.FailOptions{Error: "no"})
 	Must(t, err)
 	for _, d := range MustClaim(t, s, "mail", queue.ClaimOptions{Max: 6, Lease: queue.NoDeadline}) {
 		f.Held = append(f.Held, d.Receipt)

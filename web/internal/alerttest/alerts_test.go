@@ -55,7 +55,7 @@ var faults = []struct {
 		check(f.t, f.store.Release(f.t.Context(), f.claimed(queue.Message{Kind: "resize"}), unhandled))
 	}, []string{"HoldfastWarning unhandled_kind"}},
 	{"failed message", onMemory, func(f *fixture) {
-		_, err := f.store.Fail(f.t.Context(), f.claimed(queue.Message{}), queue.FailOptions{Cause: "no"})
+		_, err := f.store.Fail(f.t.Context(), f.claimed(queue.Message{}), queue.FailOptions{Error: "no"})
 		check(f.t, err)
 	}, []string{"HoldfastMessagesFailed"}},
 	{"crashing workers", onMemory, func(f *fixture) {

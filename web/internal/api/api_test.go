@@ -62,20 +62,20 @@ func TestMessageLifecycle(t *testing.T) {
 	if got := must[extendOut](t, 200, do("/v1/extend", `{"receipt":"`+d.Receipt+`","lease_ms":7200000}`)); got.Deadline == nil || !got.Deadline.After(*d.Deadline) {
 		t.Errorf("extended to %v from %v", got.Deadline, d.Deadline)
 	}
-	if got := must[wire.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "retried" {
+	if got := must[wire.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"error":"no net"}`)); got.Result != "retried" {
 		t.Errorf("retried: %+v", got)
 	}
 	d = claimOne()
-	if d.ID != "a" || d.Attempt != 2 || d.LastError != "no net" || d.Failures != 1 {
+	if d.ID != "a" || d.Attempt != 2 || d.Error != "no net" || d.Failures != 1 {
 		t.Errorf("claimed again: %+v", d)
 	}
 	do("/v1/release", `{"receipt":"`+d.Receipt+`"}`)
 	d = claimOne()
-	if got := must[failOut](t, 200, do("/v1/fail", `{"receipt":"`+d.Receipt+`","cause":"never","as":"a.bad"}`)); got.FailedName != "a.bad" {
+	if got := must[failOut](t, 200, do("/v1/fail", `{"receipt":"`+d.Receipt+`","error":"never","as":"a.bad"}`)); got.FailedName != "a.bad" {
 		t.Errorf("failed: %+v", got)
 	}
 	page := must[pageLine](t, 200, second(s.get("/v1/messages?state=failed&queue=chat/in")))
-	if len(page.Entries) != 1 || page.Entries[0].LastError != "never" || page.Entries[0].FailedName != "a.bad" {
+	if len(page.Entries) != 1 || page.Entries[0].Error != "never" || page.Entries[0].FailedName != "a.bad" {
 		t.Errorf("failed: %+v", page)
 	}
 	e := must[messageOut](t, 200, second(s.get("/v1/message?queue=chat/in&id=a"))).Entry
@@ -104,7 +104,7 @@ func TestMessageLifecycle(t *testing.T) {
 	}
 	do("/v1/resume", `{"queue":"chat/in"}`)
 	d = claimOne()
-	if got := must[wire.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","max_failures":1,"cause":"x"}`)); got.Result != "failed" || got.FailedName != d.ID {
+	if got := must[wire.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","max_failures":1,"error":"x"}`)); got.Result != "failed" || got.FailedName != d.ID {
 		t.Errorf("retried at the cap: %+v", got)
 	}
 	do("/v1/purge", `{"failed_name":"`+d.ID+`"}`)

@@ -30,7 +30,7 @@ func (s *fixture) leased(id string) string {
 }
 
 func (s *fixture) failWith(id, cause string) {
-	query[nothing](s, "/v1/retry", `{"receipt":"`+s.leased(id)+`","max_failures":1,"cause":"`+cause+`"}`)
+	query[nothing](s, "/v1/retry", `{"receipt":"`+s.leased(id)+`","max_failures":1,"error":"`+cause+`"}`)
 }
 
 // selected returns the request body for a new selection of count messages.

@@ -16,7 +16,7 @@ func TestFinishedMessages(t *testing.T) {
 	for _, id := range []string{"a", "b", "c"} {
 		query[nothing](s, "/v1/enqueue", `{"queue":"h","id":"`+id+`","kind":"k`+id+`","group":"g`+id+`","payload":1,"retention_ms":3600000}`)
 	}
-	query[nothing](s, "/v1/retry", `{"receipt":"`+load("a")+`","cause":"501","delay_ms":0}`)
+	query[nothing](s, "/v1/retry", `{"receipt":"`+load("a")+`","error":"501","delay_ms":0}`)
 	query[nothing](s, "/v1/ack", `{"receipt":"`+load("a")+`"}`)
 	query[nothing](s, "/v1/fail", `{"receipt":"`+load("b")+`"}`)
 

@@ -55,11 +55,11 @@ type messagesIn struct {
 
 type listedLine struct {
 	wire.Entry
-	Headline string `json:"error_headline,omitempty" doc:"the line of last_error that says what went wrong"`
+	Headline string `json:"error_headline,omitempty" doc:"the line of the error that says what went wrong"`
 }
 
 func listedOf(e queue.Entry) listedLine {
-	return listedLine{wire.EntryOf(e), ops.Headline(e.LastError)}
+	return listedLine{wire.EntryOf(e), ops.Headline(e.Error)}
 }
 
 type pageLine struct {

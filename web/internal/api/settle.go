@@ -89,7 +89,7 @@ type retryIn struct {
 	receiptIn
 	DelayMS     *int64 `json:"delay_ms" doc:"the delay before the next attempt; default: a random delay of up to 2 s, doubling with each failure to 1 h"`
 	MaxFailures uint64 `json:"max_failures" doc:"fail the message once this many attempts have failed; default: 20"`
-	Cause       string `json:"cause" lossy:"true" doc:"the error text; truncated to 1 KiB"`
+	Error       string `json:"error" lossy:"true" doc:"the error text; truncated to 1 KiB"`
 }
 
 func retry(ctx context.Context, s *Server, in retryIn) (out wire.Returned, err error) {
@@ -104,7 +104,7 @@ func retry(ctx context.Context, s *Server, in retryIn) (out wire.Returned, err e
 		if in.DelayMS == nil {
 			delay = ops.DefaultRetryDelay(ctx, s.Store, r)
 		}
-		return s.Store.Retry(ctx, r, queue.RetryOptions{Delay: delay, MaxFailures: in.MaxFailures, Cause: in.Cause})
+		return s.Store.Retry(ctx, r, queue.RetryOptions{Delay: delay, MaxFailures: in.MaxFailures, Error: in.Error})
 	})
 	return wire.ReturnedOf(back), err
 }
@@ -145,7 +145,7 @@ func saveCheckpoint(ctx context.Context, s *Server, in checkpointIn) (nothing, e
 
 type failIn struct {
 	receiptIn
-	Cause string `json:"cause" lossy:"true" doc:"the error text; truncated to 1 KiB"`
+	Error string `json:"error" lossy:"true" doc:"the error text; truncated to 1 KiB"`
 	As    string `json:"as" doc:"the failed name; default: the ID"`
 }
 
@@ -157,7 +157,7 @@ type failOut struct {
 func fail(ctx context.Context, s *Server, in failIn) (failOut, error) {
 	s.stopTiming(in.Receipt, "fail")
 	name, err := settle(ctx, s, in.Receipt, func(r queue.Receipt) (string, error) {
-		return s.Store.Fail(ctx, r, queue.FailOptions{Cause: in.Cause, As: in.As})
+		return s.Store.Fail(ctx, r, queue.FailOptions{Error: in.Error, As: in.As})
 	})
 	return failOut{name, name == ""}, err
 }

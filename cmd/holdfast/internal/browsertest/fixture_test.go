@@ -49,7 +49,7 @@ func fail(s queue.Store, name string, n int, reason string) {
 	for n > 0 {
 		var changes []queue.Change
 		for _, d := range claim(s, name, min(n, 250)) {
-			o := queue.FailOptions{Cause: strings.ReplaceAll(reason, "#", fmt.Sprint(10000+n))}
+			o := queue.FailOptions{Error: strings.ReplaceAll(reason, "#", fmt.Sprint(10000+n))}
 			changes = append(changes, queue.FailChange{Receipt: d.Receipt, Options: o})
 			n--
 		}

@@ -99,7 +99,7 @@ func testFailedParents(p *page) {
 
 	must(p.store.Update(ctx, node("root", node("bad"), node("good"))))
 	d := must(p.store.Load(ctx, "jobs", "bad", queue.LoadOptions{}))
-	must(p.store.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "no"}))
+	must(p.store.Fail(ctx, d.Receipt, queue.FailOptions{Error: "no"}))
 	p.visit("message?queue=jobs&id=root")
 	p.confirm("Cancel flow")
 	if got := p.status("jobs").Pending; got != 1 {
@@ -114,7 +114,7 @@ func testDoubtful(p *page) {
 	must(from.Enqueue(ctx, "jobs", queue.Message{ID: "a", Payload: []byte("1")}))
 	d := must(from.Load(ctx, "jobs", "a", queue.LoadOptions{}))
 	check(from.SaveCheckpoint(ctx, d.Receipt, []byte("1")))
-	must(from.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "salvaged"}))
+	must(from.Fail(ctx, d.Receipt, queue.FailOptions{Error: "salvaged"}))
 	records := must(core.TransferOf(from).Export(ctx, "", 100)).Records
 	for _, r := range records {
 		if f, ok := r.Value.(core.Failed); ok {

@@ -30,7 +30,7 @@ func seedDeliveries(s queue.Store) {
 		return r
 	}
 	retry := func(r queue.Receipt, cause string) {
-		must(s.Retry(ctx, r, queue.RetryOptions{Cause: cause, MaxFailures: 100}))
+		must(s.Retry(ctx, r, queue.RetryOptions{Error: cause, MaxFailures: 100}))
 	}
 
 	add(queue.Message{ID: "invoice", Kind: "invoice.paid", Group: "acme"})
@@ -43,7 +43,7 @@ func seedDeliveries(s queue.Store) {
 	for i := range 20 {
 		retry(attempt(fmt.Sprint("chunk-", i)), "connection reset")
 	}
-	must(s.Fail(ctx, attempt("a", "b", "c", "d", "verify"), queue.FailOptions{Cause: "checksum mismatch"}))
+	must(s.Fail(ctx, attempt("a", "b", "c", "d", "verify"), queue.FailOptions{Error: "checksum mismatch"}))
 
 	add(queue.Message{ID: "welcome", Kind: "user.created", Group: "globex"})
 	check(s.Ack(ctx, attempt()))

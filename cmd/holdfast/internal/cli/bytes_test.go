@@ -62,7 +62,7 @@ func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
 			row("claim again", s.Must("claim", "chat", "--json", "--lease", "none"))
 			load := s.Run("load", "chat", "m", "--payload")
 			same("load", load.Out)
-			s.Must("fail", strings.TrimSuffix(load.Err, "\n"), "--cause", "T01")
+			s.Must("fail", strings.TrimSuffix(load.Err, "\n"), "--error", "T01")
 			same("failed", s.Must("failed", "show", "m", "--payload"))
 			row("failed", s.Must("failed", "show", "m", "--json"))
 
@@ -123,7 +123,7 @@ func TestTextOutputEscapesControlCharacters(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "\"\u009b2J\"", "--id", "m")
 	claim := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json"))
-	s.Must("fail", claim.Receipt, "--cause", "\x1b[2J\ngone")
+	s.Must("fail", claim.Receipt, "--error", "\x1b[2J\ngone")
 	for _, out := range []string{s.Must("failed", "ls"), s.Must("failed", "show", "m")} {
 		if strings.ContainsAny(out, "\x1b\u009b") {
 			t.Errorf("%q carries a control sequence", out)

@@ -52,7 +52,7 @@ func TestMachineInterface(t *testing.T) {
 		t.Errorf("without a deadline: %+v", c)
 	}
 	taken := clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", "one", "--json"))
-	s.Refused(clierr.ExitRefused, "stale", "fail", c.Receipt, "--cause", "late")
+	s.Refused(clierr.ExitRefused, "stale", "fail", c.Receipt, "--error", "late")
 	if got := s.Must("ack", taken.Receipt, "--json"); got != fmt.Sprintf(`{"receipt":"%s","queue":"chat","id":"one","result":"acked"}`+"\n", taken.Receipt) {
 		t.Errorf("ack: %s", got)
 	}
@@ -89,7 +89,7 @@ func TestFailedMessages(t *testing.T) {
 		t.Helper()
 		s.Must("enqueue", "chat", "1", "--id", id)
 		c := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json", "--lease", "none"))
-		return s.Run(append([]string{"fail", c.Receipt, "--cause", "no such chat"}, args...)...)
+		return s.Run(append([]string{"fail", c.Receipt, "--error", "no such chat"}, args...)...)
 	}
 	if got := fail("m"); got.Code != 0 {
 		t.Fatal(got.Err)
@@ -99,14 +99,14 @@ func TestFailedMessages(t *testing.T) {
 		t.Errorf("exit %d, %s", got.Code, got.Err)
 	}
 	held := clitest.Decode[display.EntryLine](t, s.Must("ls", "chat", "--json"))
-	s.Must("fail", held.Receipt, "--cause", "again", "--as", "m-2")
+	s.Must("fail", held.Receipt, "--error", "again", "--as", "m-2")
 	s.Refused(clierr.ExitUsage, "usage", "fail", held.Receipt)
 
 	rows := clitest.Lines(s.Must("failed", "ls", "--json"))
 	if len(rows) != 2 {
 		t.Fatalf("failed ls: %q", rows)
 	}
-	if e := clitest.Decode[display.EntryLine](t, rows[1]); e.FailedName != "m" || e.LastError != "no such chat" || e.Queue != "chat" || !e.Confirmed || e.FailedAt == nil {
+	if e := clitest.Decode[display.EntryLine](t, rows[1]); e.FailedName != "m" || e.Error != "no such chat" || e.Queue != "chat" || !e.Confirmed || e.FailedAt == nil {
 		t.Errorf("failed ls: %+v", e)
 	}
 	if got := s.Must("failed", "ls", "other", "--json"); got != "" {

@@ -41,8 +41,8 @@ func TestCompletionOfNames(t *testing.T) {
 		return clitest.Decode[clitest.ClaimLine](t, s.Must("claim", queue, "--json")).Receipt
 	}
 	s.Must("set", "--queue", "bot/in", "failed_namespace=dead")
-	s.Must("fail", receiptOf("bot/in"), "--cause", "no")
-	s.Must("fail", receiptOf("chat"), "--cause", "no")
+	s.Must("fail", receiptOf("bot/in"), "--error", "no")
+	s.Must("fail", receiptOf("chat"), "--error", "no")
 	before := clitest.TreeOf(t, s.Dir)
 	for _, c := range []struct {
 		line string

@@ -12,7 +12,7 @@ import (
 
 func TestWorkReportsFailureCount(t *testing.T) {
 	s := clitest.NewStore(t)
-	s.Must("fail", s.Claimed("chat", "before", "none").Receipt, "--cause", "x")
+	s.Must("fail", s.Claimed("chat", "before", "none").Receipt, "--error", "x")
 	s.Must("enqueue", "chat", "1", "--id", "bad")
 	s.Must("enqueue", "chat", "2", "--id", "good")
 	s.RunWork("chat", "--", "/bin/sh", "-c", `test "$HOLDFAST_ID" = good || exit 65`)

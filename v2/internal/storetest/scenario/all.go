@@ -42,7 +42,7 @@ func withFailed(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2})
 	storetest.Must(t, err)
 	for _, d := range c.Deliveries {
-		storetest.Must(t, storetest.Second(s.Fail(t.Context(), d.Receipt, queue.FailOptions{Cause: "broken"})))
+		storetest.Must(t, storetest.Second(s.Fail(t.Context(), d.Receipt, queue.FailOptions{Error: "broken"})))
 	}
 }
 
@@ -110,7 +110,7 @@ var storeScenarios = []Scenario{
 	}},
 	{Name: "fail", Setup: storetest.WithClaims, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return storetest.Second(s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no", As: "renamed"}))
+			return storetest.Second(s.Fail(ctx, r["a"], queue.FailOptions{Error: "no", As: "renamed"}))
 		},
 	}},
 	{Name: "migrate", Setup: storetest.WithClaims, Steps: []Step{

@@ -47,7 +47,7 @@ var noteScenarios = []Scenario{
 	{Name: "history", Index: storetest.AlwaysFlush, Steps: []Step{
 		put(queue.Message{ID: "a", Payload: []byte(`1`), Retention: time.Hour}), take(queue.ClaimOptions{}),
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return storetest.Second(s.Retry(ctx, r["a"], queue.RetryOptions{Cause: "501"}))
+			return storetest.Second(s.Retry(ctx, r["a"], queue.RetryOptions{Error: "501"}))
 		},
 		cancelStep("mail", "a"), changeStep(queue.ForgetChange{Ref: queue.Ref{Queue: "mail", ID: "a"}}),
 	}},
@@ -61,7 +61,7 @@ var noteScenarios = []Scenario{
 	}, Steps: []Step{resultStep("a")}},
 	{Name: "flow-fail", Setup: storetest.WithFlow, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return storetest.Second(s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no"}))
+			return storetest.Second(s.Fail(ctx, r["a"], queue.FailOptions{Error: "no"}))
 		},
 		changeStep(queue.ReprocessChange{FailedName: "a"}),
 	}},

@@ -56,10 +56,10 @@ func settle(id string, f func(ctx context.Context, s *holdfast.Store, r queue.Re
 var returnScenarios = []Scenario{
 	{Name: "retry", Setup: storetest.WithClaims, Steps: []Step{
 		settle("a", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
-			return storetest.Second(s.Retry(ctx, r, queue.RetryOptions{Delay: time.Minute, Cause: "not yet"}))
+			return storetest.Second(s.Retry(ctx, r, queue.RetryOptions{Delay: time.Minute, Error: "not yet"}))
 		}),
 		settle("b", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
-			return storetest.Second(s.Retry(ctx, r, queue.RetryOptions{MaxFailures: 1, Cause: "never"}))
+			return storetest.Second(s.Retry(ctx, r, queue.RetryOptions{MaxFailures: 1, Error: "never"}))
 		}),
 	}},
 	{Name: "release-delay", Setup: storetest.WithClaims, Steps: []Step{
@@ -120,7 +120,7 @@ var returnScenarios = []Scenario{
 			return s.Configure(ctx, "mail", queue.ConfigureOptions{FailedNamespace: new(storetest.OtherNamespace)})
 		},
 		settle("b", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
-			return storetest.Second(s.Fail(ctx, r, queue.FailOptions{Cause: "no"}))
+			return storetest.Second(s.Fail(ctx, r, queue.FailOptions{Error: "no"}))
 		}),
 	}},
 	{Name: "groups", Setup: withGroups, Steps: []Step{
@@ -136,7 +136,7 @@ var returnScenarios = []Scenario{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
 			_, err := s.Update(ctx,
 				queue.AckChange{Receipt: r["a"]},
-				queue.RetryChange{Receipt: r["b"], Options: queue.RetryOptions{Cause: "again"}},
+				queue.RetryChange{Receipt: r["b"], Options: queue.RetryOptions{Error: "again"}},
 				queue.ExtendChange{Receipt: r["c"], Lease: time.Hour},
 				queue.EnqueueChange{Queue: "next", Message: storetest.Small("follow-up")},
 				queue.ClaimChange{Queue: "next", Options: queue.ClaimOptions{Label: "same commit"}},

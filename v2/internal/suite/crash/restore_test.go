@@ -57,7 +57,7 @@ func setupBackupSource(t testing.TB, d *simfs.Disk) {
 	mustDo(t, second(s.Enqueue(t.Context(), "mail", small("alone"))))
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2, Lease: queue.NoDeadline})
 	if err == nil {
-		_, err = s.Fail(t.Context(), c.Deliveries[0].Receipt, queue.FailOptions{Cause: "broken"})
+		_, err = s.Fail(t.Context(), c.Deliveries[0].Receipt, queue.FailOptions{Error: "broken"})
 	}
 	mustDo(t, err)
 }

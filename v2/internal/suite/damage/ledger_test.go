@@ -112,8 +112,8 @@ func (l *ledger) checkSafe(s *salvaged) (err error) {
 			// Damage can alter the generation in one of two copies of a doubtful record.
 			err = errors.Join(err, fmt.Errorf("%v is repeated as %v", e.Ref(), other.Ref()))
 		case e.Doubtful:
-			if e.State != queue.Failed || !strings.Contains(e.LastError, "may have been finished") {
-				err = errors.Join(err, fmt.Errorf("doubtful message %v is %s: %q", e.Ref(), e.State, e.LastError))
+			if e.State != queue.Failed || !strings.Contains(e.Error, "may have been finished") {
+				err = errors.Join(err, fmt.Errorf("doubtful message %v is %s: %q", e.Ref(), e.State, e.Error))
 			}
 		case e.Ref() != j.ref:
 			err = errors.Join(err, fmt.Errorf("%v has become %v", j.ref, e.Ref()))
@@ -144,7 +144,7 @@ func (l *ledger) checkComplete(s *salvaged, payloads string, whole bool) (err er
 		}
 		// A parent also fails if the salvage finishes the cancellation of its child.
 		if whole && (!found || e.Doubtful || e.State.Live() != j.live() && j.children == nil) {
-			err = errors.Join(err, fmt.Errorf("%v was %s, but is %q: %s", j.ref, j.state, e.State, e.LastError))
+			err = errors.Join(err, fmt.Errorf("%v was %s, but is %q: %s", j.ref, j.state, e.State, e.Error))
 		}
 	}
 	return err

@@ -221,7 +221,7 @@ func (w *workload) settle() {
 			check(w.store.Ack(ctx, d.Receipt))
 			w.jobs[slices.IndexFunc(w.jobs, func(j *job) bool { return j.payload == string(d.Payload) })].ended = true
 		case n < 7:
-			must(w.store.Retry(ctx, d.Receipt, queue.RetryOptions{MaxFailures: uint64(1 + w.IntN(2)), Cause: "no"}))
+			must(w.store.Retry(ctx, d.Receipt, queue.RetryOptions{MaxFailures: uint64(1 + w.IntN(2)), Error: "no"}))
 		case n < 8:
 			check(w.store.SaveCheckpoint(ctx, d.Receipt, fmt.Appendf(nil, `{"step":%d}`, w.Uint32())))
 			return false

@@ -166,7 +166,7 @@ func settleNth(t *testing.T, s *holdfast.Store, n int, r queue.Receipt) (err err
 	case 0:
 		err = s.Ack(t.Context(), r)
 	case 1:
-		_, err = s.Fail(t.Context(), r, queue.FailOptions{Cause: "a full disk"})
+		_, err = s.Fail(t.Context(), r, queue.FailOptions{Error: "a full disk"})
 	case 2:
 		err = s.Release(t.Context(), r, queue.ReleaseOptions{})
 	}

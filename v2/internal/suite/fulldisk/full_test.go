@@ -27,7 +27,7 @@ import (
 var fullDiskCalls = map[string]func(t *testing.T, f *storetest.FullStore) error{
 	"ack": func(t *testing.T, f *storetest.FullStore) error { return f.Ack(t.Context(), f.Held[0]) },
 	"fail": func(t *testing.T, f *storetest.FullStore) error {
-		_, err := f.Fail(t.Context(), f.Held[0], queue.FailOptions{Cause: strings.Repeat("x", 2000)})
+		_, err := f.Fail(t.Context(), f.Held[0], queue.FailOptions{Error: strings.Repeat("x", 2000)})
 		return err
 	},
 	"release": func(t *testing.T, f *storetest.FullStore) error {

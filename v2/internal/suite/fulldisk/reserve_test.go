@@ -72,7 +72,7 @@ func TestFailuresAndTheReserve(t *testing.T) {
 					}
 					var err error
 					if i%2 == 0 || i < before {
-						_, err = s.Fail(t.Context(), x.Receipt, queue.FailOptions{Cause: cause})
+						_, err = s.Fail(t.Context(), x.Receipt, queue.FailOptions{Error: cause})
 					} else {
 						err = s.Ack(t.Context(), x.Receipt)
 					}

@@ -110,7 +110,7 @@ func (f fixture) fillStates() {
 	resumes = f.load("attempts", "resumes")
 	check(f.SaveCheckpoint(ctx, resumes, []byte(`{"page":2}`)))
 	f.clock.advance(time.Second)
-	must(f.Retry(ctx, resumes, queue.RetryOptions{Cause: "timeout", Delay: time.Minute}))
+	must(f.Retry(ctx, resumes, queue.RetryOptions{Error: "timeout", Delay: time.Minute}))
 	must(f.Update(ctx, queue.ReapChange{Receipt: f.start("attempts", queue.Message{ID: "reaped"})}))
 	check(f.Release(ctx, f.start("attempts", queue.Message{ID: "unhandled", Kind: "new"}), queue.ReleaseOptions{Unhandled: true}))
 	must(f.Cancel(ctx, f.start("attempts", queue.Message{ID: "cancelling"}).Ref()))
@@ -127,7 +127,7 @@ func (f fixture) fillStates() {
 	check(f.Release(ctx, f.load("bounces", "bounced"), queue.ReleaseOptions{}))
 	bounced = f.load("bounces", "bounced")
 	check(f.SaveCheckpoint(ctx, bounced, []byte(`"half"`)))
-	must(f.Fail(ctx, bounced, queue.FailOptions{As: "elsewhere", Cause: "550 ünknown\n\"quoted\" \x00"}))
+	must(f.Fail(ctx, bounced, queue.FailOptions{As: "elsewhere", Error: "550 ünknown\n\"quoted\" \x00"}))
 
 	f.add("paused", queue.Message{ID: "a"})
 	check(f.Pause(ctx, "paused", queue.PauseOptions{}))
@@ -206,7 +206,7 @@ func (f fixture) fillFlows() {
 	flow(queue.Message{ID: "half"}, "finished", "optional")
 	must(f.Update(ctx, queue.AckChange{Receipt: f.load("children", "finished"), Result: []byte(`"early"`)}))
 	flow(queue.Message{ID: "failed", Unique: "flow", Delay: time.Minute}, "broken")
-	must(f.Fail(ctx, f.load("children", "broken"), queue.FailOptions{Cause: "bounced"}))
+	must(f.Fail(ctx, f.load("children", "broken"), queue.FailOptions{Error: "bounced"}))
 	flow(queue.Message{ID: "bereft"}, "stopped")
 	must(f.Cancel(ctx, queue.Ref{Queue: "children", ID: "stopped"}))
 

@@ -96,7 +96,7 @@ var descriptorCalls = []descriptorCall{
 		return s.Ack(ctx, held)
 	}},
 	{"fail", 0, func(ctx context.Context, _ string, s *holdfast.Store, held queue.Receipt) error {
-		return second(s.Fail(ctx, held, queue.FailOptions{Cause: "no"}))
+		return second(s.Fail(ctx, held, queue.FailOptions{Error: "no"}))
 	}},
 	{"status", 1, func(ctx context.Context, _ string, s *holdfast.Store, _ queue.Receipt) error {
 		return second(filestore.Of(s).Inspect(ctx, filestore.InspectOptions{Orphans: true}))

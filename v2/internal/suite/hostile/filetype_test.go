@@ -121,7 +121,7 @@ var fileTypeCalls = []struct {
 	}},
 	{"show", func(ctx context.Context, _ string, _, reader *holdfast.Store) error {
 		shown, err := reader.Show(ctx, "mail", "a")
-		if err == nil && strings.Contains(shown[0].LastError, "damaged") {
+		if err == nil && strings.Contains(shown[0].Error, "damaged") {
 			err = errDamaged
 		}
 		return err

@@ -80,7 +80,7 @@ func TestLostFiles(t *testing.T) {
 						t.Fatalf("claimed %+v, want b, and a damaged", claimed)
 					}
 					failed, err := s.LookupFailed(t.Context(), "a", queue.FailedFilter{})
-					if err != nil || !strings.Contains(failed.LastError, "damaged") {
+					if err != nil || !strings.Contains(failed.Error, "damaged") {
 						t.Fatalf("failed message: %+v, %v", failed, err)
 					}
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))

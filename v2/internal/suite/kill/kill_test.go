@@ -276,9 +276,9 @@ var killCases = []killCase{
 	{name: "enqueue", step: history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{"m5", "m6"}}},
 	{name: "claim", step: history.Step{Op: history.Claim, Queue: "mail", N: 2, Holder: "child"}},
 	{name: "ack", step: history.Step{Op: history.Ack}},
-	{name: "fail", step: history.Step{Op: history.Fail, Cause: "injected error"}},
-	{name: "retry", step: history.Step{Op: history.Retry, Delay: time.Hour, Cause: "injected error"}, afterOnly: true},
-	{name: "retry at the cap", step: history.Step{Op: history.Retry, Most: 1, Cause: "the last one"}, afterOnly: true},
+	{name: "fail", step: history.Step{Op: history.Fail, Error: "injected error"}},
+	{name: "retry", step: history.Step{Op: history.Retry, Delay: time.Hour, Error: "injected error"}, afterOnly: true},
+	{name: "retry at the cap", step: history.Step{Op: history.Retry, Most: 1, Error: "the last one"}, afterOnly: true},
 	{name: "extend", step: history.Step{Op: history.Extend, Lease: time.Hour}, afterOnly: true},
 	{name: "reap", before: []history.Step{
 		{Op: history.Load, Queue: "mail", IDs: []string{"m2"}, Holder: "gone"},

@@ -15,7 +15,7 @@ import (
 
 func TestDeleteQueue(t *testing.T) {
 	s := clitest.NewStore(t)
-	s.Must("fail", s.Claimed("chat", "bad", "1h").Receipt, "--cause", "x")
+	s.Must("fail", s.Claimed("chat", "bad", "1h").Receipt, "--error", "x")
 	held := s.Claimed("chat", "held", "1h")
 	s.Must("enqueue", "other", "1")
 	s.TTY = true

@@ -30,7 +30,7 @@ type ClaimLine struct {
 	Deadline   *time.Time      `json:"deadline"`
 	Key        string          `json:"key"`
 	EnqueuedAt time.Time       `json:"enqueued_at"`
-	LastError  string          `json:"last_error"`
+	Error      string          `json:"error"`
 	Failures   uint64          `json:"failures"`
 	Expiries   uint64          `json:"expiries"`
 	Payload    json.RawMessage `json:"payload"`

@@ -107,8 +107,8 @@ func printDelivery(sess *session.Session, d queue.Delivery, payload bool) {
 			sess.PrintField("lease", "attempt %d, until %s", r.Attempt, display.Time(d.Deadline))
 		}
 		sess.PrintFields(display.OptionalFields(queue.Entry{Kind: d.Kind, Headers: d.Headers, Children: d.Children, Checkpoint: d.Checkpoint}))
-		if d.LastError != "" {
-			sess.PrintField("last error", "%s", d.LastError)
+		if d.Error != "" {
+			sess.PrintField("last error", "%s", d.Error)
 		}
 		sess.Printf("  %s\n", display.Printable(string(display.AppendCompact(nil, d.Payload))))
 	}

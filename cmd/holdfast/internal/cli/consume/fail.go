@@ -43,7 +43,7 @@ choose another with --as.`,
 				}
 			}
 			return eachReceipt(sess, cmd, args, "failed", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				name, err := s.Fail(ctx, r, queue.FailOptions{Cause: cause, As: as})
+				name, err := s.Fail(ctx, r, queue.FailOptions{Error: cause, As: as})
 				name, err = ops.Result(ctx, s, name, err)
 				if errors.Is(err, queue.ErrFailedExists) {
 					free := r.ID + "~" + r.Generation

@@ -51,7 +51,7 @@ func TestLateReceiptIsStale(t *testing.T) {
 	before := s.Listing("chat")
 	for _, args := range [][]string{
 		{"ack", a.Receipt}, {"retry", a.Receipt}, {"extend", a.Receipt}, {"release", a.Receipt},
-		{"fail", a.Receipt, "--cause", "late"}, {"reap", "--receipt", a.Receipt},
+		{"fail", a.Receipt, "--error", "late"}, {"reap", "--receipt", a.Receipt},
 	} {
 		got := s.Refused(clierr.ExitRefused, "stale", args...)
 		if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Queue != "chat" || l.ID != "m" || l.Receipt != a.Receipt || l.Run != "holdfast show chat m --dir "+s.Dir {
@@ -60,7 +60,7 @@ func TestLateReceiptIsStale(t *testing.T) {
 	}
 	// The right attempt, with another ID.
 	for _, receipt := range []string{strings.Replace(b.Receipt, ":m:", ":n:", 1), strings.Replace(b.Receipt, ":m:", ":nobody:", 1)} {
-		for _, args := range [][]string{{"ack"}, {"retry"}, {"extend"}, {"fail", "--cause", "x"}, {"reap", "--receipt"}} {
+		for _, args := range [][]string{{"ack"}, {"retry"}, {"extend"}, {"fail", "--error", "x"}, {"reap", "--receipt"}} {
 			s.Refused(clierr.ExitRefused, "gone", append(args, receipt)...)
 		}
 	}
@@ -78,9 +78,9 @@ func TestReapedReceiptIsValidUntilTheNextClaim(t *testing.T) {
 		left   string // the state afterwards; empty: gone
 	}{
 		"ack":     {[]string{"ack"}, "acked", ""},
-		"retry":   {[]string{"retry", "--delay=0s", "--cause", "late"}, "retried", "ready"},
+		"retry":   {[]string{"retry", "--delay=0s", "--error", "late"}, "retried", "ready"},
 		"release": {[]string{"release"}, "released", "ready"},
-		"fail":    {[]string{"fail", "--cause", "late"}, "failed", ""},
+		"fail":    {[]string{"fail", "--error", "late"}, "failed", ""},
 		"extend":  {[]string{"extend", "--lease", "none"}, "extended", "processing"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -154,7 +154,7 @@ func TestClaimsOutliveTheCommand(t *testing.T) {
 func TestReapFailsAtMaxExpiries(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Claimed("chat", "m", "none")
-	s.Must("fail", s.Entry("chat").Receipt, "--cause", "the first of this name")
+	s.Must("fail", s.Entry("chat").Receipt, "--error", "the first of this name")
 	c := s.Claimed("chat", "m", "1ms")
 	reaped := reapUntil(s, "--max-expiries", "1")
 	name := "m~" + c.Generation

@@ -26,7 +26,7 @@ func TestShortReceiptsIdentifyOneClaim(t *testing.T) {
 	store, rest, _ := strings.Cut(r, ":")
 	end := r[strings.LastIndexByte(r, ':')-10:] // 8 of the token, .0 and :1
 	before := clitest.TreeOf(t, s.Dir)
-	for _, command := range [][]string{{"ack"}, {"release"}, {"fail", "--cause", "x"}} {
+	for _, command := range [][]string{{"ack"}, {"release"}, {"fail", "--error", "x"}} {
 		for _, short := range []string{
 			"1", ":1", "0:1", ".0:1", end[1:], end[3:], // too little of the token
 			store, store + ":a", store + ":a:m0", store + ":a:m0:", // prefixes
@@ -51,7 +51,7 @@ func TestShortReceiptsIdentifyOneClaim(t *testing.T) {
 	s.Must("ack", end)
 	s.Must("ack", receipts[1][len(receipts[1])-20:])
 	s.Must("release", receipts[2][5:]) // only the store ID is abbreviated
-	s.Must("fail", receipts[3][len(store)+1:], "--cause", "x")
+	s.Must("fail", receipts[3][len(store)+1:], "--error", "x")
 	s.Refused(clierr.ExitRefused, "gone", "ack", r)            // a whole receipt is used as it is
 	s.Refused(clierr.ExitUsage, "invalid_receipt", "ack", end) // abbreviations match only current leases
 }

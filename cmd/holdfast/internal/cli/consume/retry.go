@@ -56,7 +56,7 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 	cmd.Flags().StringVar(&delay, "delay", "", "wait this `DURATION` before the next attempt (default: backoff)")
 	cmd.Flags().Uint64Var(&o.MaxFailures, "max-failures", rules.DefaultMaxFailures,
 		"fail a message after `N` failed attempts")
-	errorFlag(cmd, &o.Cause)
+	errorFlag(cmd, &o.Error)
 	return cmd
 }
 

@@ -19,11 +19,11 @@ import (
 func TestRetryToTheCapAndReprocess(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Claimed("chat", "m", "none")
-	s.Must("fail", s.Entry("chat").Receipt, "--cause", "another m")
+	s.Must("fail", s.Entry("chat").Receipt, "--error", "another m")
 	s.Must("enqueue", "chat", "1", "--id", "m")
 	for attempt := uint64(1); attempt <= 3; attempt++ {
 		c := s.Claim("chat", "m")
-		flag := []string{"--cause", "--error"}[attempt%2] // aliases
+		flag := []string{"--error", "--error"}[attempt%2] // aliases
 		got := clitest.Decode[SettledLine](t, s.Must("retry", "--delay=0s", c.Receipt, "--max-failures", "3", flag, fmt.Sprint("no answer ", attempt), "--json"))
 		want := SettledLine{Receipt: c.Receipt, Queue: "chat", ID: "m", Result: "retried"}
 		if attempt == 3 {
@@ -33,7 +33,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 			t.Errorf("attempt %d: got %+v, want %+v", c.Attempt, got, want)
 		}
 		if attempt < 3 {
-			if e := s.Entry("chat"); e.State != "ready" || e.Returned != "retried" || e.LastError != fmt.Sprint("no answer ", attempt) || e.Attempts != attempt {
+			if e := s.Entry("chat"); e.State != "ready" || e.Returned != "retried" || e.Error != fmt.Sprint("no answer ", attempt) || e.Attempts != attempt {
 				t.Errorf("after %d: %+v", attempt, e)
 			}
 			s.Refused(clierr.ExitRefused, "stale", "ack", c.Receipt)
@@ -49,7 +49,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	if got := s.Must("reprocess", name, "--json"); got != fmt.Sprintf(`{"failed_name":"%s","queue":"chat","id":"m","result":"reprocessed"}`+"\n", name) {
 		t.Errorf("reprocess: %s", got)
 	}
-	if e := s.Entry("chat"); e.Uncounted != 3 || e.Attempts != 3 || e.LastError != "no answer 3" || e.Returned != "reprocessed" || e.State != "ready" {
+	if e := s.Entry("chat"); e.Uncounted != 3 || e.Attempts != 3 || e.Error != "no answer 3" || e.Returned != "reprocessed" || e.State != "ready" {
 		t.Errorf("reprocessed: %+v", e)
 	}
 	if text := s.Must("show", "chat", "m"); !strings.Contains(text, "3 uncounted") {

@@ -204,7 +204,7 @@ func TestImportDuplicateIDHints(t *testing.T) {
 	from, failed := clitest.ImportDirs(t, map[string]string{"q/a.json": "1", "f/x.json": "2"})
 	s.Must("enqueue", "mail", "1", "--id", "x")
 	c := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "mail", "--json"))
-	s.Must("fail", c.Receipt, "--cause", "x")
+	s.Must("fail", c.Receipt, "--error", "x")
 	args := []string{"import-v1", "--from", from, "--failed", failed, "--queue", "mail", stopped}
 	wantHint(s, "; run: holdfast failed ls --dir "+s.Dir, clierr.ExitRefused, args...)
 	s.Must("enqueue", "mail", "1", "--id", "a")

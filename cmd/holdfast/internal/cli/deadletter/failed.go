@@ -70,7 +70,7 @@ func failedRow(e *queue.Entry) string {
 		name += " (namespace " + e.Namespace + ")"
 	}
 	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", name, e.Queue, e.Attempts, e.PayloadBytes,
-		display.Time(e.FailedAt), inspect.ShortError(e.LastError))
+		display.Time(e.FailedAt), inspect.ShortError(e.Error))
 }
 
 func failedShowCommand(sess *session.Session) *cobra.Command {

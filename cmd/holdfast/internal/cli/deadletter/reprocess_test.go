@@ -23,7 +23,7 @@ import (
 func failAll(s *clitest.Runner, rows ...[3]string) {
 	s.T.Helper()
 	for _, r := range rows {
-		s.Must("fail", s.Claimed(r[0], r[1], "none").Receipt, "--cause", r[2])
+		s.Must("fail", s.Claimed(r[0], r[1], "none").Receipt, "--error", r[2])
 	}
 }
 
@@ -46,7 +46,7 @@ func TestReprocessMatching(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := clitest.NewStore(t)
 			failAll(s, [3]string{"chat", "m1", "connection refused"}, [3]string{"chat", "m2", "timed out"}, [3]string{"mail", "m3", "refused"})
-			s.Must("fail", s.Claimed("chat", "m4", "none").Receipt, "--cause", "x", "--as", "renamed")
+			s.Must("fail", s.Claimed("chat", "m4", "none").Receipt, "--error", "x", "--as", "renamed")
 			got := s.Run(append([]string{"reprocess", "--json"}, try.args...)...)
 			var ids []string
 			for _, l := range clitest.Lines(got.Out) {
@@ -113,7 +113,7 @@ func TestFailedNamespaces(t *testing.T) {
 		t.Errorf("status: %+v", q)
 	}
 	// A name conflict reports the namespace.
-	got := s.Refused(clierr.ExitRefused, "failed_exists", "fail", s.Claimed("chat", "m", "none").Receipt, "--cause", "x")
+	got := s.Refused(clierr.ExitRefused, "failed_exists", "fail", s.Claimed("chat", "m", "none").Receipt, "--error", "x")
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Namespace != "bot/dead" || !strings.Contains(l.Run, " --as m~") {
 		t.Errorf("%+v", l)
 	}
@@ -122,7 +122,7 @@ func TestFailedNamespaces(t *testing.T) {
 	causes := func(args ...string) (causes []string) {
 		t.Helper()
 		for _, l := range clitest.Lines(s.Run(append([]string{"failed", "ls", "--json"}, args...)...).Out) {
-			causes = append(causes, clitest.Decode[display.EntryLine](t, l).LastError)
+			causes = append(causes, clitest.Decode[display.EntryLine](t, l).Error)
 		}
 		return causes
 	}
@@ -147,9 +147,9 @@ func TestFailedNamespaces(t *testing.T) {
 	if got := fmt.Sprint(causes("--namespace", "bot/dead")); got != "[]" {
 		t.Errorf("left: %s", got)
 	}
-	s.Must("fail", s.Claim("chat", "m").Receipt, "--cause", "again")
+	s.Must("fail", s.Claim("chat", "m").Receipt, "--error", "again")
 	s.Must("reprocess", "m", "--namespace", "bot/dead")
-	s.Must("fail", s.Claim("chat", "m").Receipt, "--cause", "again")
+	s.Must("fail", s.Claim("chat", "m").Receipt, "--error", "again")
 	s.Must("failed", "purge", "m", "--namespace", "bot/dead")
 	if got := fmt.Sprint(causes()); got != "[common]" {
 		t.Errorf("left: %s", got)

@@ -37,7 +37,7 @@ func testStore(ctx context.Context, sess *session.Session, dir string) error {
 		if err := s.Ack(ctx, claimed.Deliveries[0].Receipt); err != nil {
 			return err
 		}
-		_, err = s.Fail(ctx, claimed.Deliveries[1].Receipt, queue.FailOptions{Cause: "test failure"})
+		_, err = s.Fail(ctx, claimed.Deliveries[1].Receipt, queue.FailOptions{Error: "test failure"})
 		return err
 	})
 	if err != nil {

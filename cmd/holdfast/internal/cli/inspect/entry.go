@@ -78,8 +78,8 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 	}
 	sess.PrintField("attempts", "%s", display.AttemptsText(e))
 	printHistory(sess, e.History)
-	if e.LastError != "" {
-		sess.PrintField("last error", "%s", e.LastError)
+	if e.Error != "" {
+		sess.PrintField("last error", "%s", e.Error)
 	}
 	if e.Receipt.Store != "" {
 		sess.PrintField("receipt", "%s", e.Receipt)

@@ -29,7 +29,7 @@ func finishedRow(e *queue.Entry) string {
 		return "ID\tQUEUE\tSTATE\tKIND\tATTEMPTS\tENDED\tLAST ERROR"
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", e.ID, e.Queue, e.State, cmp.Or(display.Printable(e.Kind), "-"),
-		e.Attempts, display.Time(e.EndedAt), cmp.Or(ShortError(e.LastError), "-"))
+		e.Attempts, display.Time(e.EndedAt), cmp.Or(ShortError(e.Error), "-"))
 }
 
 // ShortError returns the part of an error that fits in a column.

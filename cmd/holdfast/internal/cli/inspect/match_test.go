@@ -60,10 +60,10 @@ func TestMutationsRequireFullNames(t *testing.T) {
 	if c.ID != generated || got.Err != "" {
 		t.Errorf("load by 8 characters of a generated ID: %+v", got)
 	}
-	s.Must("fail", c.Receipt, "--cause", "x")
+	s.Must("fail", c.Receipt, "--error", "x")
 	for _, id := range []string{"job10", "a-long-name-1"} {
 		c := clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", id, "--json"))
-		s.Must("fail", c.Receipt, "--cause", "x")
+		s.Must("fail", c.Receipt, "--error", "x")
 	}
 	for _, given := range []string{"job1", "10", "a-long-name", "ong-name-1", generated[:7]} {
 		s.Refused(clierr.ExitNothing, "not_failed", "failed", "purge", given)
@@ -72,7 +72,7 @@ func TestMutationsRequireFullNames(t *testing.T) {
 		t.Errorf("failed show: %+v", got)
 	}
 	s.Must("enqueue", "chat", "1", "--id", "job11")
-	s.Must("fail", clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", "job11", "--json")).Receipt, "--cause", "x")
+	s.Must("fail", clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", "job11", "--json")).Receipt, "--error", "x")
 	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitUsage, "usage", "failed", "show", "job1").Err); l.Run != "holdfast failed ls --dir "+s.Dir {
 		t.Errorf("ambiguous: %+v", l)
 	}

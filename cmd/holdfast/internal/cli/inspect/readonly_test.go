@@ -36,7 +36,7 @@ func fill(s *clitest.Runner) {
 	s.Must("set", "--queue", "done", "retention=24h")
 	s.Must("ack", s.Claimed("done", "m", "none").Receipt)
 	s.Must("enqueue", "chat", "1", "--id", "bad")
-	s.Must("fail", clitest.Decode[clitest.ClaimLine](s.T, s.Must("claim", "chat", "--json")).Receipt, "--cause", "x")
+	s.Must("fail", clitest.Decode[clitest.ClaimLine](s.T, s.Must("claim", "chat", "--json")).Receipt, "--error", "x")
 	s.Must("enqueue", "chat", "2", "--id", "held")
 	s.Must("claim", "chat", "--lease", "none")
 	s.Must("enqueue", "chat", "3", "--id", "m")

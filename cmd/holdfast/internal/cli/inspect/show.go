@@ -103,7 +103,7 @@ func entriesOf(ctx context.Context, s session.Store, q, id, generation string) (
 // PrintPayload writes the raw payload of the first entry.
 func PrintPayload(sess *session.Session, entries []queue.Entry) error {
 	if e := entries[0]; len(e.Payload) == 0 { // an intact payload is never empty
-		reason := strings.TrimPrefix(e.LastError, "damaged payload: ")
+		reason := strings.TrimPrefix(e.Error, "damaged payload: ")
 		return clierr.With(fmt.Errorf("%s/%s: %w: %s", e.Queue, e.ID, queue.ErrDamaged, reason), clierr.Details{Queue: e.Queue, ID: e.ID, FailedName: e.FailedName, Namespace: e.Namespace})
 	}
 	sess.Out.Write(entries[0].Payload)

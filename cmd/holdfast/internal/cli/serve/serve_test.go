@@ -250,7 +250,7 @@ func TestServersShareATokenFile(t *testing.T) {
 
 func TestReadsWhileAWriterHoldsTheLock(t *testing.T) {
 	s := clitest.NewStore(t)
-	s.Must("fail", s.Claimed("mail", "a", "none").Receipt, "--cause", "no")
+	s.Must("fail", s.Claimed("mail", "a", "none").Receipt, "--error", "no")
 	lock, err := os.Open(filepath.Join(s.Dir, ".fs-safe-queue-v2/.state-transfer.lock"))
 	if err != nil {
 		t.Fatal(err)

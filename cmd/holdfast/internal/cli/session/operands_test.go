@@ -41,7 +41,7 @@ func TestManyReceiptsKeepTheirOrder(t *testing.T) {
 	const n = 300
 	s := clitest.NewStore(t)
 	s.MustFeed(strings.Repeat("1\n", 3*n), "enqueue", "chat", "--ndjson")
-	for _, command := range [][]string{{"release"}, {"ack"}, {"retry"}, {"fail", "--cause", "x"}} {
+	for _, command := range [][]string{{"release"}, {"ack"}, {"retry"}, {"fail", "--error", "x"}} {
 		var receipts, ids []string
 		for _, l := range clitest.Lines(s.Must("claim", "chat", "-n", fmt.Sprint(n), "--json")) {
 			c := clitest.Decode[clitest.ClaimLine](t, l)

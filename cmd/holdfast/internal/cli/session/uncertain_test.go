@@ -94,7 +94,7 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 		{"release " + r, "released chat m\n"},
 		{"retry --delay=0s " + r, "failed chat m as m~g\n"},
 		{"extend " + r, "extended chat m until " + until + "\n"},
-		{"fail " + r + " --cause x", "failed chat m as kept\n"},
+		{"fail " + r + " --error x", "failed chat m as kept\n"},
 		{"reap", "reaped chat m:"},
 		{"reap --receipt " + r, "failed chat m:"},
 		{"reprocess m", "reprocessed m: chat m is pending\n"},

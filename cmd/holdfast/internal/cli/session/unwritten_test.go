@@ -68,7 +68,7 @@ func TestChangeIsReportedWhenStdoutFails(t *testing.T) {
 	wantReport(run("", "extend", receipt, "--lease", "none"), "holdfast: extended mail m, but")
 	wantReport(run("", "reap", "--receipt", receipt), "holdfast: reaped mail m, but")
 	wantReport(run("", "retry", "--delay=0s", receipt), "holdfast: retried mail m, but")
-	wantReport(run("", "fail", s.Claim("mail", "m").Receipt, "--cause", "x"), "holdfast: failed mail m, but")
+	wantReport(run("", "fail", s.Claim("mail", "m").Receipt, "--error", "x"), "holdfast: failed mail m, but")
 	wantReport(run("", "reprocess", "m"), "holdfast: reprocessed m, but")
 	wantReport(run("", "retry", "--delay=0s", s.Claim("mail", "m").Receipt, "--max-failures", "1"), "holdfast: failed mail m, but")
 	wantReport(run("", "failed", "purge", "m"), "holdfast: purged m, but")

@@ -49,7 +49,7 @@ func newSession(dir string, e *session.Engine) *session.Session {
 func TestTopActions(t *testing.T) {
 	s := clitest.NewStore(t)
 	for _, id := range []string{"back", "gone"} {
-		s.Must("fail", s.Claimed("mail", id, "none").Receipt, "--cause", "bad "+hostileText)
+		s.Must("fail", s.Claimed("mail", id, "none").Receipt, "--error", "bad "+hostileText)
 	}
 	s.Must("enqueue", "chat", "1", "--id", "held")
 	s.Must("claim", "chat", "--lease", "none", "--label", "w1")
@@ -95,12 +95,12 @@ func TestTopActionsOnChangedTargets(t *testing.T) {
 	second := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json", "--lease", "none"))
 	b.press("y")
 	b.has("stale")
-	s.Must("fail", second.Receipt, "--cause", "one")
+	s.Must("fail", second.Receipt, "--error", "one")
 	b.send(tickMsg{})
 	b.press("3 d")
 	b.has("[y/N]")
 	s.Must("failed", "purge", "m")
-	s.Must("fail", s.Claimed("chat", "m", "none").Receipt, "--cause", "two")
+	s.Must("fail", s.Claimed("chat", "m", "none").Receipt, "--error", "two")
 	b.press("y")
 	b.has("changed")
 	b.has("two")
@@ -204,7 +204,7 @@ func (*busyStore) Inspect(context.Context, filestore.InspectOptions) (filestore.
 func TestSnapshotDoesNotWaitForALock(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Claimed("chat", "m", "none")
-	s.Must("fail", s.Claimed("chat", "n", "none").Receipt, "--cause", "x")
+	s.Must("fail", s.Claimed("chat", "n", "none").Receipt, "--error", "x")
 	holdLock(t, s.Dir)
 	v, err := status.TakeSnapshot(t.Context(), newSession(s.Dir, nil), nil, true)
 	if err != nil {

@@ -43,7 +43,7 @@ func (m *model) detailLines() []string {
 	}
 	if m.page != onQueues {
 		fields = append(fields, [][2]string{{"key", e.Key}, {"enqueued", display.Time(e.EnqueuedAt)}, {"attempts", display.AttemptsText(e)},
-			{"payload", display.Plural(int64(e.PayloadBytes), "byte")}, {"last error", e.LastError}}...)
+			{"payload", display.Plural(int64(e.PayloadBytes), "byte")}, {"last error", e.Error}}...)
 		fields = append(fields, display.OptionalFields(e)...)
 	}
 	var lines []string

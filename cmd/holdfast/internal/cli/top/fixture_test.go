@@ -171,11 +171,11 @@ func sampleSnapshot() *status.Snapshot {
 		Oldest: map[string]time.Time{"chat": at.Add(-time.Hour), "uploads/thumbnails-of-everything": at.Add(-3 * 24 * time.Hour)},
 		Claims: []queue.Entry{
 			{Queue: "chat", ID: "a", State: queue.Processing, Label: "worker-1", Receipt: receipt("chat", "a"), Attempts: 1, Deadline: at.Add(5 * time.Minute)},
-			{Queue: "chat", ID: "b", State: queue.Processing, Label: hostileText, Receipt: receipt("chat", "b"), Attempts: 3, Deadline: at.Add(-time.Minute), Overdue: true, LastError: hostileText},
+			{Queue: "chat", ID: "b", State: queue.Processing, Label: hostileText, Receipt: receipt("chat", "b"), Attempts: 3, Deadline: at.Add(-time.Minute), Overdue: true, Error: hostileText},
 		},
 		Failed: []queue.Entry{
-			{Queue: "chat", ID: "c", FailedName: "c", Generation: "g1", FailedAt: at.Add(-2 * time.Minute), Attempts: 5, LastError: "no route to host"},
-			{Queue: "mail", ID: "d", FailedName: "d~g2", Generation: "g2", FailedAt: at.Add(-4 * time.Hour), Attempts: 1, LastError: hostileText},
+			{Queue: "chat", ID: "c", FailedName: "c", Generation: "g1", FailedAt: at.Add(-2 * time.Minute), Attempts: 5, Error: "no route to host"},
+			{Queue: "mail", ID: "d", FailedName: "d~g2", Generation: "g2", FailedAt: at.Add(-4 * time.Hour), Attempts: 1, Error: hostileText},
 		},
 	}
 }

@@ -212,7 +212,7 @@ func (m *model) rows() []row {
 // matches reports whether a text field of the row contains text, ignoring case.
 func (r row) matches(text string) bool {
 	text = strings.ToLower(text)
-	for _, in := range []string{r.queue, r.entry.ID, r.entry.FailedName, r.entry.Label, r.entry.Key, r.entry.LastError} {
+	for _, in := range []string{r.queue, r.entry.ID, r.entry.FailedName, r.entry.Label, r.entry.Key, r.entry.Error} {
 		if strings.Contains(strings.ToLower(in), text) {
 			return true
 		}

@@ -84,7 +84,7 @@ func TestTopInATerminal(t *testing.T) {
 		t.Skip("bubbletea has a data race between closing and reading its input on exit")
 	}
 	s := clitest.NewStore(t)
-	s.Must("fail", s.Claimed("mail", "bad", "none").Receipt, "--cause", hostileText)
+	s.Must("fail", s.Claimed("mail", "bad", "none").Receipt, "--error", hostileText)
 	s.Must("enqueue", "mail", "1", "--id", "next")
 	m := newTmux(t, 40, 20)
 	pidFile := filepath.Join(t.TempDir(), "pid")

@@ -30,7 +30,7 @@ var processingColumns = []display.Column{
 }
 
 func (m *model) processingRow(e queue.Entry) []string {
-	return []string{e.Queue, e.ID, e.Label, e.Key, display.ShortAge(m.now.At.Sub(m.seen[e.Receipt])), m.deadline(e), display.Uint(e.Attempts), errorSummary(e.LastError)}
+	return []string{e.Queue, e.ID, e.Label, e.Key, display.ShortAge(m.now.At.Sub(m.seen[e.Receipt])), m.deadline(e), display.Uint(e.Attempts), errorSummary(e.Error)}
 }
 
 // deadline formats the time until or since a claim's deadline.
@@ -54,7 +54,7 @@ var failedColumns = []display.Column{
 }
 
 func (m *model) failedRow(e queue.Entry) []string {
-	return []string{e.FailedName, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)) + " ago", display.Uint(e.Attempts), cmp.Or(errorSummary(e.LastError), "-")}
+	return []string{e.FailedName, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)) + " ago", display.Uint(e.Attempts), cmp.Or(errorSummary(e.Error), "-")}
 }
 
 // errorSummary shortens an error for a table. The detail view shows the rest.

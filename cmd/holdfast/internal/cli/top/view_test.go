@@ -95,7 +95,7 @@ func TestTopShowsProcessingBehindAScheduledBacklog(t *testing.T) {
 func TestNarrowTopShowsFailures(t *testing.T) {
 	v := sampleSnapshot()
 	v.Status.Queues["a-queue-with-a-long-name"] = queue.QueueStatus{Failed: 7531}
-	v.Failed[0].LastError = "exit status 65: boom"
+	v.Failed[0].Error = "exit status 65: boom"
 	b := newFixture(t, &fakeBackend{view: v}, 30, 20)
 	b.has("7531")
 	b.press("3")

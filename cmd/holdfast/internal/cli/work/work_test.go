@@ -69,7 +69,7 @@ func TestWorkExitStatus(t *testing.T) {
 			s := clitest.NewStore(t)
 			// An automatic failure picks another name if the ID is taken.
 			s.Claimed("chat", "m", "none")
-			s.Must("fail", s.Entry("chat").Receipt, "--cause", "older")
+			s.Must("fail", s.Entry("chat").Receipt, "--error", "older")
 			s.MustFeed(`"`+strings.Repeat("x", 1<<20)+`"`, "enqueue", "chat", "--file", "-", "--id", "m")
 			if got := s.RunWork("chat", "--max-failures", "3", "--", "/bin/sh", "-c", c.script); got.Code != 0 {
 				t.Fatalf("%+v", got)
@@ -81,7 +81,7 @@ func TestWorkExitStatus(t *testing.T) {
 				}
 			} else if len(rows) != 2 {
 				t.Errorf("failed: %q", rows)
-			} else if e := clitest.Decode[display.EntryLine](t, rows[0]); e.LastError != c.cause || e.Attempts != c.attempts || !strings.HasPrefix(e.FailedName, "m~") {
+			} else if e := clitest.Decode[display.EntryLine](t, rows[0]); e.Error != c.cause || e.Attempts != c.attempts || !strings.HasPrefix(e.FailedName, "m~") {
 				t.Errorf("failed: %+v", e)
 			}
 			st := chat(s)
@@ -100,9 +100,9 @@ func TestWorkKeepsTheEndOfStderr(t *testing.T) {
 		t.Fatalf("exit %d", got.Code)
 	}
 	e := clitest.Decode[display.EntryLine](t, s.Must("failed", "ls", "--json"))
-	if len(e.LastError) > rules.MaxErrorBytes || len(e.LastError) < rules.MaxErrorBytes-4 || !utf8.ValidString(e.LastError) ||
-		!strings.HasPrefix(e.LastError, "exit status 65: ") || !strings.HasSuffix(e.LastError, "é 1999") {
-		t.Errorf("%d bytes: %q", len(e.LastError), e.LastError)
+	if len(e.Error) > rules.MaxErrorBytes || len(e.Error) < rules.MaxErrorBytes-4 || !utf8.ValidString(e.Error) ||
+		!strings.HasPrefix(e.Error, "exit status 65: ") || !strings.HasSuffix(e.Error, "é 1999") {
+		t.Errorf("%d bytes: %q", len(e.Error), e.Error)
 	}
 }
 
@@ -298,7 +298,7 @@ func TestWorkTimeoutIsAFailure(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	s.RunWork("chat", "--attempt-timeout=200ms", "--max-failures=1", "--", "/bin/sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`)
-	if e := clitest.Decode[display.EntryLine](t, s.Must("failed", "ls", "--json")); !strings.HasPrefix(e.LastError, "timed out: ") {
+	if e := clitest.Decode[display.EntryLine](t, s.Must("failed", "ls", "--json")); !strings.HasPrefix(e.Error, "timed out: ") {
 		t.Errorf("%+v", e)
 	}
 }

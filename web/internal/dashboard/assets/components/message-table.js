@@ -65,8 +65,8 @@ function selectColumn(entries, selected, onSelect) {
 }
 
 /** The line below an ID: its error, or on a phone the columns that do not fit. */
-function detail({ state, last_error, error_headline, kind, attempts }) {
-  if (last_error && state !== "completed")
+function detail({ state, error, error_headline, kind, attempts }) {
+  if (error && state !== "completed")
     return html`
       <small class="line">${error_headline}</small>
     `;

@@ -22,7 +22,7 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
         <a
           data-row
           class="pattern"
-          title=${group.example.last_error}
+          title=${group.example.error}
           href=${link("messages", { ...filterOf(group), state: "failed" })}
         >
           ${patternOf(group)}

@@ -105,7 +105,7 @@ function Blocker({ blocker: { reason, waiting_for, message, until } }) {
 function Details({ message }) {
   const { id, state, entry, ancestors, others } = message;
   // The timeline has the errors that a completed message recovered from.
-  const error = state !== "completed" && (message.error ?? entry?.last_error);
+  const error = state !== "completed" && (message.error ?? entry?.error);
   const errorTitle =
     { failed: "Error", cancelled: "Reason", expired: "Reason" }[state] ?? "Last error";
   const json = (title, text) =>

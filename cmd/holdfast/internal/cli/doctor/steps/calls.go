@@ -124,7 +124,7 @@ func retryOne(s *State, r *rand.Rand) step {
 		after.counters.Retried++
 		after.requeue(id, 0, cause)
 	}, func(ctx context.Context, q queue.Store, r queue.Receipt) error {
-		_, err := q.Retry(ctx, r, queue.RetryOptions{Cause: cause})
+		_, err := q.Retry(ctx, r, queue.RetryOptions{Error: cause})
 		return err
 	})
 }
@@ -144,7 +144,7 @@ func failOne(s *State, r *rand.Rand) step {
 	cause := fmt.Sprintf("failed by step %d", s.Steps+1)
 	return settle("fail", id, func(after *State) { after.fail(id, cause) },
 		func(ctx context.Context, q queue.Store, r queue.Receipt) error {
-			_, err := q.Fail(ctx, r, queue.FailOptions{Cause: cause})
+			_, err := q.Fail(ctx, r, queue.FailOptions{Error: cause})
 			return err
 		})
 }

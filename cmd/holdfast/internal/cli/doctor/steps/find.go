@@ -32,7 +32,7 @@ func Read(ctx context.Context, q queue.Store) (Snapshot, error) {
 		if err != nil {
 			return seen, err
 		}
-		seen.live = append(seen.live, line(e.ID, string(e.State), e.Returned != "", e.Attempts, e.Uncounted, e.LastError, payload))
+		seen.live = append(seen.live, line(e.ID, string(e.State), e.Returned != "", e.Attempts, e.Uncounted, e.Error, payload))
 	}
 	failed, err := all(func(o queue.ListOptions) (queue.Page, error) {
 		return q.ListFailed(ctx, queue.FailedFilter{}, o)
@@ -45,7 +45,7 @@ func Read(ctx context.Context, q queue.Store) (Snapshot, error) {
 		if err != nil {
 			return seen, err
 		}
-		seen.failed = append(seen.failed, line(e.FailedName, "failed", false, e.Attempts, e.Uncounted, e.LastError, shown.Payload))
+		seen.failed = append(seen.failed, line(e.FailedName, "failed", false, e.Attempts, e.Uncounted, e.Error, shown.Payload))
 	}
 	return seen, nil
 }
