@@ -79,10 +79,13 @@ type Message struct {
 	// 32, of 4 KiB in total. Names are short text.
 	Headers map[string]string
 
-	// Err is set by [Queue.Message] if the value cannot be encoded. A store
-	// refuses the message with that error, so callers need not check it.
-	Err error
+	err error // from encoding the value of a [Queue]
 }
+
+// Err returns the error with which a [Queue] failed to encode the payload, or
+// nil. It wraps ErrInvalidPayload. As with sql.Row, the error is deferred to the
+// call that receives the message, so callers need not check it.
+func (m Message) Err() error { return m.err }
 
 // UniqueWhileLive is the Message.UniqueFor of a key that the ack frees.
 const UniqueWhileLive time.Duration = -1

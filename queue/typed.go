@@ -73,7 +73,7 @@ func (q Queue[T]) SetPeriodic(ctx context.Context, value T, p Periodic) (next ti
 	m := q.Message(value, EnqueueOptions{})
 	p.Queue = q.name
 	p.Message.Payload = m.Payload
-	p.Message.Err = m.Err
+	p.Message.err = m.err
 	return q.store.SetPeriodic(ctx, p)
 }
 
@@ -91,12 +91,12 @@ func (q Queue[T]) Flow(value T, o EnqueueOptions, children ...Flow) Flow {
 	return Flow{Queue: q.name, Message: q.Message(value, o), Children: children}
 }
 
-// Message encodes value. If that fails, Message.Err wraps ErrInvalidPayload and
-// the call that receives the message returns it.
+// Message encodes value. If that fails, the call that receives the message
+// returns the error; see [Message.Err].
 func (q Queue[T]) Message(value T, o EnqueueOptions) Message {
 	payload, err := rules.EncodeValue(value)
 	if err != nil {
-		return Message{Err: fmt.Errorf("%w: %w", ErrInvalidPayload, err)}
+		return Message{err: fmt.Errorf("%w: %w", ErrInvalidPayload, err)}
 	}
 	return Message{
 		ID: o.ID, Payload: payload, Key: o.Key, Group: o.Group, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists,

@@ -201,7 +201,7 @@ func TestMessageHasEveryOption(t *testing.T) {
 	}
 	m := reflect.ValueOf(queue.New[int](nil, "mail").Message(1, o))
 	for field, got := range m.Fields() {
-		if field.Name == "Payload" || field.Name == "Err" {
+		if field.Name == "Payload" || !field.IsExported() {
 			continue
 		}
 		want := reflect.ValueOf(o).FieldByName(field.Name)

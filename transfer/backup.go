@@ -40,7 +40,7 @@ func Backup(ctx context.Context, from queue.Store, w io.Writer, o Options) (Back
 		if err != nil {
 			return BackupReport{}, &SourceError{err}
 		}
-		header.OnDeadOwner = settings.OnDeadOwner
+		header.OnDeadOwner = string(settings.OnDeadOwner)
 	}
 	out, err := newBackupWriter(w, header)
 	if err != nil {

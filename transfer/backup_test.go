@@ -180,7 +180,7 @@ func TestStoreForRestoreStartsClosed(t *testing.T) {
 		"redis":  func(t *testing.T) string { return redistest.Start(t, redistest.Options{}).URL("store") },
 	} {
 		t.Run(engine, func(t *testing.T) {
-			to := must(storeurl.Create(ForRestore(ctx), url(t), nil))
+			to := must(storeurl.Create(ctx, url(t), &storeurl.Options{ForRestore: true}))
 			defer to.Close()
 			wantClosed(t, to)
 			must(restoreInto(to, backupOf(memory.New(nil), Options{}), Options{}).Status(ctx, queue.StatusOptions{}))

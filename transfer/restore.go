@@ -11,14 +11,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// ForRestore returns a context for an engine's Create or OpenOrCreate. A store
-// that the call creates is closed from its first commit, so that a crash before
-// [Restore] begins does not leave an empty store that looks restored.
-func ForRestore(ctx context.Context) context.Context { return core.CreateClosed(ctx) }
-
 // Restore fills a store of any engine from a backup. The store must be empty or
-// hold an interrupted transfer, which Restore discards; see also [ForRestore]. The
-// result differs from the original in three ways:
+// hold an interrupted transfer, which Restore discards; create it with the
+// engine's Options.ForRestore. The result differs from the original in three ways:
 //
 //   - It has its own ID, so it refuses the original's receipts.
 //   - Processing messages are pending, and those attempts are not counted.
@@ -61,7 +56,7 @@ func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupRe
 		return BackupReport{}, err
 	}
 	if to.file != nil && in.Header.OnDeadOwner != "" {
-		if err := to.file.Set(ctx, filestore.Settings{OnDeadOwner: in.Header.OnDeadOwner}); err != nil {
+		if err := to.file.Set(ctx, filestore.Settings{OnDeadOwner: filestore.DeadOwnerPolicy(in.Header.OnDeadOwner)}); err != nil {
 			return BackupReport{}, err
 		}
 	}

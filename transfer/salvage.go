@@ -16,19 +16,30 @@ import (
 // salvage. Stop it and try again.
 var ErrInUse = salvage.ErrInUse
 
+// ProvenCounts counts the messages that keep their state in a salvage.
+type ProvenCounts struct {
+	Pending  int64 `json:"pending"`  // including Released
+	Released int64 `json:"released"` // processing in the source
+	Failed   int64 `json:"failed"`
+	Retained int64 `json:"retained"`
+
+	// Removed counts those whose clear or cancellation had begun. The salvage
+	// completes it.
+	Removed int64 `json:"removed"`
+}
+
+// LostCounts counts what is in a salvage's lost-and-found file.
+type LostCounts struct {
+	Payloads  int64 `json:"payloads"`  // without a record, including finished ones
+	Objects   int64 `json:"objects"`   // damaged files or values
+	Messages  int64 `json:"messages"`  // records whose payload is damaged
+	Schedules int64 `json:"schedules"` // that may have been changed or deleted
+}
+
 // SalvageReport says what became of the contents of a damaged store.
 type SalvageReport struct {
 	// Proven counts the messages that keep their state.
-	Proven struct {
-		Pending  int64 `json:"pending"`  // including Released
-		Released int64 `json:"released"` // processing in the source
-		Failed   int64 `json:"failed"`
-		Retained int64 `json:"retained"`
-
-		// Removed counts those whose clear or cancellation had begun. The salvage
-		// completes it.
-		Removed int64 `json:"removed"`
-	} `json:"proven"`
+	Proven ProvenCounts `json:"proven"`
 
 	// Doubtful counts the messages that may have been finished or replaced. They
 	// are failed, with Entry.Doubtful.
@@ -39,12 +50,7 @@ type SalvageReport struct {
 	FailedParents int64 `json:"failed_parents"`
 
 	// Lost counts what is in the lost-and-found file.
-	Lost struct {
-		Payloads  int64 `json:"payloads"`  // without a record, including finished ones
-		Objects   int64 `json:"objects"`   // damaged files or values
-		Messages  int64 `json:"messages"`  // records whose payload is damaged
-		Schedules int64 `json:"schedules"` // that may have been changed or deleted
-	} `json:"lost_and_found"`
+	Lost LostCounts `json:"lost_and_found"`
 
 	// MayLackMessages is set if damage may have taken the records of unfinished
 	// messages. What is left of those is in the lost-and-found file.

@@ -97,7 +97,7 @@ func TestCounterOverflow(t *testing.T) {
 		s, err := holdfast.Create(t.Context(), dir, nil)
 		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"))
-		mustDo(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
+		mustDo(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: filestore.AutoRecover}))
 		s.Close()
 		path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 		text := string(storetest.MustRead(t, path))

@@ -138,10 +138,10 @@ func (s *Store) build(ctx context.Context, root fsguard.Dir) error {
 	if err != nil {
 		return err
 	}
-	st := &disk.State{Revision: 1, Tree: index.New(nil), Settings: filestore.Settings{OnDeadOwner: s.opts.OnDeadOwner}}
+	st := &disk.State{Revision: 1, Tree: index.New(nil), Settings: filestore.Settings{OnDeadOwner: filestore.DeadOwnerPolicy(s.opts.OnDeadOwner)}}
 	created := core.CreatedRecord(s.now())
 	st.Tree.Set(created.Key, created.Value, false)
-	if key, marker := core.FirstMarker(ctx); marker != "" {
+	if key, marker := core.FirstMarker(s.opts.ForRestore); marker != "" {
 		st.Tree.Set(key, marker, false)
 	}
 	for _, t := range []*disk.Token{&st.Store, &st.Commit} {

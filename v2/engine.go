@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -56,7 +57,7 @@ func (e *engine) load(batch []*call) (v *view, err error) {
 		return v, err
 	}
 	owner := e.lock.Found
-	consent := v.base.Settings.OnDeadOwner == AutoRecover || e.opts.OnDeadOwner == AutoRecover ||
+	consent := v.base.Settings.OnDeadOwner == filestore.AutoRecover || e.opts.OnDeadOwner == AutoRecover ||
 		e.session.OwnsRecord(e.lock) || slices.ContainsFunc(batch, func(c *call) bool { return c.recovers })
 	switch {
 	case !consent || e.readOnly:

@@ -34,9 +34,9 @@ func (s *Store) ImportWith(t disk.Token) filestore.Import { return &importer{s: 
 // CommitSomething commits a changed setting and returns the new revision.
 func (s *Store) CommitSomething(ctx context.Context) (revision uint64, err error) {
 	err = s.submit(ctx, &call{writes: true, apply: func(v *view) error {
-		v.next.Settings.OnDeadOwner = Stop
-		if v.base.Settings.OnDeadOwner == Stop {
-			v.next.Settings.OnDeadOwner = AutoRecover
+		v.next.Settings.OnDeadOwner = filestore.Stop
+		if v.base.Settings.OnDeadOwner == filestore.Stop {
+			v.next.Settings.OnDeadOwner = filestore.AutoRecover
 		}
 		revision = v.next.Revision
 		return nil

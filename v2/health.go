@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -130,7 +131,7 @@ func (c *healthCheck) needsRecovery(dead Owner) queue.Finding {
 		Detail: (&StaleLockError{Owner: dead}).Reason(),
 		Remedy: "run holdfast recover; to recover unattended in future, run holdfast set on_dead_owner=recover",
 	}
-	consent := c.view.base.Settings.OnDeadOwner == AutoRecover ||
+	consent := c.view.base.Settings.OnDeadOwner == filestore.AutoRecover ||
 		!s.readOnly && s.opts.OnDeadOwner == AutoRecover || s.session.LeftRecord(dead)
 	if consent {
 		f.Severity = queue.Warning

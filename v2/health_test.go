@@ -179,7 +179,7 @@ func TestHealthAfterInterruptedCommit(t *testing.T) {
 		sc.wantHealth(t, sc.Store, "warning needs_recovery")
 		sc.wantHealth(t, reader, "outage needs_recovery")
 
-		mustDo(t, filestore.Of(sc).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
+		mustDo(t, filestore.Of(sc).Set(t.Context(), filestore.Settings{OnDeadOwner: filestore.AutoRecover}))
 		storetest.SetDeadOwner(sc.disk)
 		sc.wantHealth(t, sc.Store, "warning needs_recovery")
 		sc.wantHealth(t, reader, "warning needs_recovery")

@@ -34,7 +34,7 @@ type Options struct {
 	// finish an interrupted creation. Create also saves it in the store, for every
 	// program; afterwards only "holdfast set" changes that. Empty or [Stop]: recover
 	// only if the store has such consent. OpenReadOnly never recovers.
-	OnDeadOwner string
+	OnDeadOwner DeadOwnerPolicy
 
 	// ReadLockTimeout applies to OpenReadOnly. A read that has waited this long for
 	// the lock returns the last committed state, marked as unconfirmed. Further
@@ -42,15 +42,24 @@ type Options struct {
 	// wait until the context ends.
 	ReadLockTimeout time.Duration
 
+	// ForRestore makes a store that this call creates refuse everything but a
+	// restore, copy or salvage, from its first commit. A crash before that begins
+	// then leaves no empty store that looks restored.
+	ForRestore bool
+
 	seam seam.Options // set only by tests
 }
+
+// A DeadOwnerPolicy says what a process does when the last owner of the transfer
+// lock died inside a commit.
+type DeadOwnerPolicy string
 
 // Values of Options.OnDeadOwner.
 const (
 	// Stop returns ErrStaleLock until an operator calls Recover.
-	Stop = "stop"
+	Stop DeadOwnerPolicy = "stop"
 
 	// AutoRecover recovers and continues. The kernel's release of the lock is the
 	// proof that the owner is dead.
-	AutoRecover = "recover"
+	AutoRecover DeadOwnerPolicy = "recover"
 )

@@ -31,8 +31,8 @@ func TestWritesHoldExclusiveLock(t *testing.T) {
 		dead bool // an owner has died
 		do   func(t *testing.T, s *holdfast.Store) error
 	}{
-		{"enqueue", filestore.Settings{OnDeadOwner: holdfast.Stop}, false, func(t *testing.T, s *holdfast.Store) error { return second(s.Enqueue(t.Context(), "mail", small("a"))) }},
-		{"read with AutoRecover", filestore.Settings{OnDeadOwner: holdfast.AutoRecover}, true, func(t *testing.T, s *holdfast.Store) error {
+		{"enqueue", filestore.Settings{OnDeadOwner: filestore.Stop}, false, func(t *testing.T, s *holdfast.Store) error { return second(s.Enqueue(t.Context(), "mail", small("a"))) }},
+		{"read with AutoRecover", filestore.Settings{OnDeadOwner: filestore.AutoRecover}, true, func(t *testing.T, s *holdfast.Store) error {
 			return second(s.Status(t.Context(), queue.StatusOptions{}))
 		}},
 	} {
@@ -208,7 +208,7 @@ func TestOwnerRecordRequiresRecovery(t *testing.T) {
 		"zeros":                      strings.Repeat("\x00", disk.RecordSize),
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, consent := range []string{holdfast.Stop, holdfast.AutoRecover} {
+			for _, consent := range []holdfast.DeadOwnerPolicy{holdfast.Stop, holdfast.AutoRecover} {
 				s, dir := storetest.New(t, &holdfast.Options{OnDeadOwner: consent})
 				ctx := t.Context()
 				mustDo(t, second(s.Enqueue(ctx, "mail", small("before"))))

@@ -81,7 +81,7 @@ var writeCalls = []struct {
 		return byname.Purge(ctx, s, "a", queue.PurgeOptions{})
 	}},
 	{"set", func(ctx context.Context, s *holdfast.Store) error {
-		return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover})
+		return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: filestore.AutoRecover})
 	}},
 	{"open an import", func(ctx context.Context, s *holdfast.Store) error {
 		return second(filestore.Of(s).OpenImport(ctx, "mail", filestore.NewImportToken()))

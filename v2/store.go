@@ -122,7 +122,7 @@ func (o *Options) fill() error {
 	if o.seam.Holders == nil {
 		o.seam.Holders = &processHolders
 	}
-	return filestore.Settings{OnDeadOwner: o.OnDeadOwner}.Check()
+	return filestore.Settings{OnDeadOwner: filestore.DeadOwnerPolicy(o.OnDeadOwner)}.Check()
 }
 
 // Open opens an existing store. An empty dir is the current directory. It

@@ -31,7 +31,7 @@ type calls struct {
 func (c *calls) idle() bool { return !c.busy && c.side == 0 }
 
 // begin runs call in the background. The loop then runs the function it returns.
-func (c *calls) begin(op string, call func() (apply func())) {
+func (c *calls) begin(op Op, call func() (apply func())) {
 	c.busy = true
 	timed := c.slow.began(op)
 	go func() {
@@ -49,7 +49,7 @@ func (c *calls) begin(op string, call func() (apply func())) {
 
 // beginSide runs call in the background, and the loop then runs the function it
 // returns. Unlike begin, it lets the loop start other store calls meanwhile.
-func (c *calls) beginSide(op string, call func() (apply func())) {
+func (c *calls) beginSide(op Op, call func() (apply func())) {
 	timed := c.slow.began(op)
 	c.beginWait(func() func() {
 		apply := call()
@@ -75,7 +75,7 @@ func (c *calls) beginWait(call func() (apply func())) {
 
 // commit runs an Update in the background and calls apply from the loop. apply
 // gets queue.ErrUncertain only if the outcome could not be resolved.
-func (c *calls) commit(ctx context.Context, op string, changes []queue.Change, apply func([]queue.Applied, error)) {
+func (c *calls) commit(ctx context.Context, op Op, changes []queue.Change, apply func([]queue.Applied, error)) {
 	c.begin(op, func() func() {
 		outcomes, err := c.store.Update(ctx, changes...)
 		var u *queue.UncertainError
@@ -135,11 +135,11 @@ type slowCalls struct {
 }
 
 type timedCall struct {
-	op    string
+	op    Op
 	began time.Time
 }
 
-func (s *slowCalls) began(op string) *timedCall {
+func (s *slowCalls) began(op Op) *timedCall {
 	c := &timedCall{op, s.clock.now}
 	s.calls = append(s.calls, c)
 	return c

@@ -70,7 +70,7 @@ func (c *cancelWatch) watch() {
 func (c *cancelWatch) seen(changed []queue.Receipt, err error) {
 	c.stop = nil
 	if err != nil {
-		c.failures.record("watch", &c.backoff, err)
+		c.failures.record(OpWatch, &c.backoff, err)
 		return
 	}
 	c.backoff.reset()

@@ -27,8 +27,8 @@ var (
 
 // A storeError is returned when Run stops because store calls fail.
 type storeError struct {
-	Op       string // claim, settle, renew, reap, wait or watch
-	Failures int    // consecutive; 1 for a fatal error
+	Op       Op  // claim, settle, renew, reap, wait or watch
+	Failures int // consecutive; 1 for a fatal error
 	Err      error
 }
 

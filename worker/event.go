@@ -60,6 +60,19 @@ const (
 	eventStoreAnswered EventKind = "store answered" // the slow calls have returned, after Elapsed
 )
 
+// An Op names the store call that an [Event] is about.
+type Op string
+
+// The store calls of a worker.
+const (
+	OpClaim  Op = "claim"
+	OpSettle Op = "settle"
+	OpRenew  Op = "renew"
+	OpReap   Op = "reap"
+	OpWait   Op = "wait"
+	OpWatch  Op = "watch" // for cancellations
+)
+
 // An Event is passed to Options.Observe. Fields that do not apply are zero.
 type Event struct {
 	Kind EventKind
@@ -79,7 +92,7 @@ type Event struct {
 	FailedName string        // set if the message is now failed
 	Elapsed    time.Duration // how long the handler or the slow call ran
 	Count      int           // see the kind; for EventStoreFailed, consecutive failures
-	Op         string        // claim, settle, renew, reap, wait or watch (for cancellations)
+	Op         Op
 	Err        error
 }
 
@@ -152,7 +165,7 @@ func (e Event) attrs(cause string) []slog.Attr {
 	text("kind", e.MessageKind)
 	text("group", e.Group)
 	number("attempt", e.Attempt)
-	text("call", e.Op)
+	text("call", string(e.Op))
 	text("action", string(e.Action))
 	number("failures", e.Failures)
 	number("expiries", e.Expiries)

@@ -23,7 +23,7 @@ type failurePolicy struct {
 // record counts a failed store call, and stops the worker if the error is
 // fatal or has occurred too often. Callers filter out cancellations by
 // shutdown.
-func (f *failurePolicy) record(op string, p *callBackoff, err error) {
+func (f *failurePolicy) record(op Op, p *callBackoff, err error) {
 	pause := p.fail(f.clock.now, f.random)
 	if temporary(err) {
 		p.uncounted++
@@ -52,8 +52,8 @@ func (f *failurePolicy) record(op string, p *callBackoff, err error) {
 // counted returns how many of the consecutive failures of op count
 // towards StoreFailures. Handlers do not depend on reaps and watches, but the
 // end of RunUntilIdle does.
-func (f *failurePolicy) counted(op string, p *callBackoff) int {
-	background := op == "reap" || op == "watch"
+func (f *failurePolicy) counted(op Op, p *callBackoff) int {
+	background := op == OpReap || op == OpWatch
 	switch {
 	case background && (!f.finite || len(f.slots.claims) > 0):
 		return 0

@@ -66,7 +66,7 @@ func (s *settler) refuseFollowUp(m *claim, index int, err error) {
 	switch {
 	case errors.Is(err, queue.ErrClosed) || needsOperator(err):
 		m.err = err
-		s.failures.record("settle", &s.backoff, err)
+		s.failures.record(OpSettle, &s.backoff, err)
 	case errors.Is(err, queue.ErrFull):
 		s.full(m, err)
 	default:

@@ -100,7 +100,7 @@ func (u *untilIdle) check() {
 		return
 	}
 	names := u.sources.names()
-	u.calls.begin("wait", func() func() {
+	u.calls.begin(OpWait, func() func() {
 		_, ready, err := u.store.NextDue(u.shutdown.claimCtx, names...)
 		return func() { u.checked(ready, err) }
 	})
@@ -110,7 +110,7 @@ func (u *untilIdle) checked(ready bool, err error) {
 	switch {
 	case cancelledBy(u.shutdown.claimCtx, err):
 	case err != nil:
-		u.failures.record("wait", &u.checks, err)
+		u.failures.record(OpWait, &u.checks, err)
 	case ready && u.waiter.emptyWakeups < maxIdleWakeups:
 		u.checks.reset()
 		u.checks.after = u.clock.now.Add(emptyWakeupPause) // meanwhile, WaitDue returns

@@ -25,7 +25,7 @@ func (t *ticker) fire() {
 		return
 	}
 	t.firing = true
-	t.calls.beginSide("reap", func() func() {
+	t.calls.beginSide(OpReap, func() func() {
 		next, err := t.store.FirePeriodic(t.shutdown.claimCtx)
 		return func() { t.fired(next, err) }
 	})
@@ -35,7 +35,7 @@ func (t *ticker) fired(next time.Duration, err error) {
 	t.firing = false
 	if err != nil {
 		if !cancelledBy(t.shutdown.claimCtx, err) {
-			t.failures.record("reap", &t.backoff, err) // it is a part of Reap
+			t.failures.record(OpReap, &t.backoff, err) // it is a part of Reap
 		}
 		return
 	}

@@ -32,7 +32,7 @@ func (rp *reaper) start() bool {
 	}
 	o := rp.sets()[rp.set]
 	rp.began = rp.clock.now
-	rp.calls.beginSide("reap", func() func() {
+	rp.calls.beginSide(OpReap, func() func() {
 		returned, err := rp.store.Reap(rp.shutdown.claimCtx, o)
 		var u *queue.UncertainError
 		if !errors.As(err, &u) {
@@ -45,7 +45,7 @@ func (rp *reaper) start() bool {
 			err = u.Refused
 		}
 		return func() {
-			rp.events.emit(Event{Kind: eventUncertain, Op: "reap", Err: original}, "")
+			rp.events.emit(Event{Kind: eventUncertain, Op: OpReap, Err: original}, "")
 			rp.reaped(o, returned, err)
 		}
 	})
@@ -85,7 +85,7 @@ func (rp *reaper) reaped(o queue.ReapOptions, returned []queue.Returned, err err
 		if cancelledBy(rp.shutdown.claimCtx, err) {
 			return
 		}
-		rp.failures.record("reap", &rp.backoff, err)
+		rp.failures.record(OpReap, &rp.backoff, err)
 		if len(rp.sets()) > 1 {
 			rp.next() // the error may concern only these queues
 		}

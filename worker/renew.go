@@ -98,7 +98,7 @@ func (r *renewer) extend(selected func(*claim) bool) bool {
 	}
 	r.justRenewed = true
 	began := r.clock.mark()
-	r.calls.commit(r.shutdown.settleCtx, "renew", changes, func(applied []queue.Applied, err error) {
+	r.calls.commit(r.shutdown.settleCtx, OpRenew, changes, func(applied []queue.Applied, err error) {
 		if err != nil || r.backoff.failures > 0 {
 			for i, m := range kept {
 				m.progress.CompareAndSwap(nil, sent[i]) // not written
@@ -131,6 +131,6 @@ func (r *renewer) renewed(kept []*claim, applied []queue.Applied, began mark, er
 		r.settler.refuse(kept[refused.Index], refused.Err)
 	case cancelledBy(r.shutdown.settleCtx, err):
 	default:
-		r.failures.record("renew", &r.backoff, err)
+		r.failures.record(OpRenew, &r.backoff, err)
 	}
 }

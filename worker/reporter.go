@@ -87,7 +87,7 @@ type repeats struct {
 // A fault identifies the events that repeat each other.
 type fault struct {
 	kind        EventKind
-	op          string
+	op          Op
 	unavailable bool
 	full        bool
 }

@@ -26,7 +26,7 @@ func (s *settler) batchFailed(claims []*claim, err error) {
 		m.tries++
 		m.err = err
 	}
-	s.failures.record("settle", &s.backoff, err)
+	s.failures.record(OpSettle, &s.backoff, err)
 }
 
 // ready returns the claims that can be settled now.
@@ -93,7 +93,7 @@ func (s *settler) refuse(m *claim, err error) {
 	switch {
 	case m.onlyPauses(): // the next handler that is refused asks again
 		e := eventFor(EventStoreFailed, m)
-		e.Op = "settle"
+		e.Op = OpSettle
 		e.Err = err
 		s.events.emit(e, "")
 		s.slots.forget(m)
@@ -131,7 +131,7 @@ func (s *settler) retrySettling(m *claim, err error) {
 	m.tries++
 	m.err = err
 	e := eventFor(EventStoreFailed, m)
-	e.Op = "settle"
+	e.Op = OpSettle
 	e.Action = m.verdict.action
 	e.Err = err
 	e.Delay = p.fail(s.clock.now, s.o.Random)

@@ -125,7 +125,7 @@ func TestWorkerGivesUp(t *testing.T) {
 					t.Fatalf("Run: %v, want a storeError after 5 failures", err)
 				}
 				op := strings.NewReplacer("ack", "settle", "extend", "renew").Replace(op)
-				want(t, "call", storeErr.Op, op)
+				want(t, "call", storeErr.Op, Op(op))
 				var left *UnsettledError
 				if got := errors.As(err, &left); got != (op == "settle") {
 					t.Errorf("unsettled: %v, want it only where settling fails", err)

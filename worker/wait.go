@@ -114,7 +114,7 @@ func (w *waiter) awake(err error) {
 		if w.clock.now.Sub(ended.began) >= longestPause {
 			w.backoff.reset() // it has worked since the previous failure
 		}
-		w.failures.record("wait", &w.backoff, err)
+		w.failures.record(OpWait, &w.backoff, err)
 		// Poll while WaitDue fails, because claims may still work.
 		for _, s := range w.sources {
 			if slices.Contains(ended.names, s.name) {

@@ -15,12 +15,12 @@ func (w *worker) work() bool {
 		return false
 	}
 	// The drain cancels claims but not settlements.
-	op := "settle"
+	op := OpSettle
 	ctx := w.shutdown.settleCtx
 	if len(b.shares) > 0 {
 		ctx = w.shutdown.claimCtx
 		if len(b.ready) == 0 {
-			op = "claim"
+			op = OpClaim
 		}
 	}
 	began := w.clock.mark()
@@ -149,13 +149,13 @@ func (w *worker) batchFailed(b *batch, err error) {
 		b.refuse(w.settler, at, refused.Err)
 	case at >= b.firstClaim && at < len(b.changes):
 		s := b.shares[at-b.firstClaim].source
-		w.failures.record("claim", &s.backoff, err)
+		w.failures.record(OpClaim, &s.backoff, err)
 	case len(b.shares) > 0:
 		if cancelledBy(w.shutdown.claimCtx, err) {
 			return
 		}
 		for _, s := range b.shares {
-			w.failures.record("claim", &s.source.backoff, err)
+			w.failures.record(OpClaim, &s.source.backoff, err)
 		}
 	case refusedAs(err, queue.ErrTooLarge), refusedAs(err, queue.ErrFull) && b.ready[0].verdict.addsData():
 		w.settler.refuse(b.ready[0], err) // split has left no other message in the batch

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
@@ -34,7 +33,7 @@ func startServer(t *testing.T) *redistest.Server {
 func newFixture(t *testing.T, server *redistest.Server) *fixture {
 	f := &fixture{t: t, server: server, clock: history.NewClock(), url: server.URL(rand.Text()) + "&accept_data_loss=true&timeout=2m"}
 	var err error
-	f.Store, err = Create(clock.WithWall(t.Context(), f.clock.Now), f.url, nil)
+	f.Store, err = Create(t.Context(), f.url, &Options{Now: f.clock.Now})
 	f.is(err, nil)
 	f.records, f.index, f.payloads = f.r.keys[0], f.r.keys[1], f.r.keys[2]
 	t.Cleanup(func() {

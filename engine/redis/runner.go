@@ -28,6 +28,8 @@ type runner struct {
 	id      string           // empty while opening
 	clock   func() time.Time // nil except in tests
 	batcher *groupcommit.Batcher[*request]
+
+	forRestore bool // Options.ForRestore
 }
 
 // A request is a change that waits for its script.

@@ -8,9 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"example.com/holdfast/engine/redis/internal/conn"
-	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/groupcommit"
 	"example.com/holdfast/internal/rules"
@@ -41,6 +41,15 @@ type Options struct {
 
 	// TLS enables TLS and replaces the URL's TLS parameters. Nil: as in the URL.
 	TLS *tls.Config
+
+	// Now replaces the server's clock in this handle's calls, for tests. Nil: the
+	// server's clock, on which all clients agree.
+	Now func() time.Time
+
+	// ForRestore makes a store that this call creates refuse everything but a
+	// restore, copy or salvage, from its first commit. A crash before that begins
+	// then leaves no empty store that looks restored.
+	ForRestore bool
 }
 
 // Store is a [queue.Store] on a Redis or Valkey server.
@@ -118,7 +127,7 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 	if err != nil {
 		return nil, err
 	}
-	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: clock.WallFrom(ctx)}
+	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: o.Now, forRestore: o.ForRestore}
 	r.batcher = groupcommit.New(r, 0)
 	maxBytes := cmp.Or(o.MaxPayloadBytes, rules.DefaultMaxPayloadBytes)
 	probe := &runner{conn: c.NewProbe(), keys: r.keys, clock: r.clock}
@@ -140,7 +149,7 @@ func (r *runner) open(ctx context.Context) (string, error) {
 
 func (r *runner) create(ctx context.Context) (string, error) {
 	id := strings.ToLower(rand.Text())
-	_, marker := core.FirstMarker(ctx)
+	_, marker := core.FirstMarker(r.forRestore)
 	err := r.Run(ctx, &core.Op{Kind: core.Grow, Call: core.Call{Name: "create", Args: []any{id, marker}}})
 	if errors.Is(err, queue.ErrVersion) {
 		err = fmt.Errorf("%w: %w", queue.ErrNotEmpty, err)

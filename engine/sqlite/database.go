@@ -22,7 +22,6 @@ type database struct {
 	pool     *sql.DB
 	options  Options
 	schema   tables.Schema
-	clock    func() clock.Reading
 	path, id string
 	file     fs.FileInfo
 	log      writeAheadLog
@@ -61,10 +60,14 @@ func newDatabase(pool *sql.DB, o Options, schema tables.Schema) *database {
 func newToken() string { return strings.ToLower(rand.Text()) }
 
 func (db *database) now() core.Instant {
-	if db.options.Now != nil {
-		return core.Instant{Wall: db.options.Now()}
+	if db.options.Now == nil {
+		return core.Instant(clock.Read())
 	}
-	return core.Instant(db.clock())
+	now := core.Instant{Wall: db.options.Now()}
+	if db.options.Uptime != nil {
+		now.BootID, now.Boot = db.options.Uptime()
+	}
+	return now
 }
 
 // openTables reads the header in c's transaction. cached may be nil.

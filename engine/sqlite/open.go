@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 
 	"example.com/holdfast/engine/sqlite/internal/tables"
-	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
@@ -72,7 +71,6 @@ func openSchema(ctx context.Context, pool *sql.DB, o *Options, mode openMode, sc
 		return nil, err
 	}
 	db := newDatabase(pool, options, schema)
-	db.clock = clock.ReaderFrom(ctx)
 	ctx, cancel := db.limitWait(ctx)
 	defer cancel()
 	if err := db.whileBusy(ctx, func() error { return db.start(ctx, mode) }); err != nil {
@@ -216,7 +214,7 @@ func (db *database) migrate(ctx context.Context, c *conn, mode openMode) error {
 		return err
 	}
 	if version == 0 {
-		_, marker := core.FirstMarker(ctx)
+		_, marker := core.FirstMarker(db.options.ForRestore)
 		err = db.schema.Create(c, newToken(), marker, db.now())
 	} else {
 		err = db.schema.Upgrade(c, version)

@@ -52,6 +52,15 @@ type Options struct {
 	// PollInterval, which then defaults to 50 ms. Nil: the wall clock, and the
 	// boot clock for leases.
 	Now func() time.Time
+
+	// Uptime is for tests that set Now. It identifies the current boot and gives
+	// the time since then, by which leases are measured. Nil: they follow Now.
+	Uptime func() (bootID string, sinceBoot time.Duration)
+
+	// ForRestore makes a store that this call creates refuse everything but a
+	// restore, copy or salvage, from its first commit. A crash before that begins
+	// then leaves no empty store that looks restored.
+	ForRestore bool
 }
 
 // maxPayloadBytes keeps an insert, which can take four times the payload, within

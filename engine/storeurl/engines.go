@@ -3,6 +3,7 @@
 package storeurl
 
 import (
+	"cmp"
 	"context"
 
 	"example.com/holdfast/engine/redis"
@@ -22,6 +23,20 @@ type Options struct {
 	// must import. Empty: "sqlite" or "sqlite3", if exactly one is registered.
 	// The store has its own connections. For EnqueueTx, use package sqlite.
 	SQLiteDriver string
+
+	// ForRestore sets the option of that name for whichever engine the URL selects.
+	ForRestore bool
+}
+
+// restoring returns a copy of o in which each engine has ForRestore set.
+func (o Options) restoring() *Options {
+	o.File = new(*cmp.Or(o.File, &holdfast.Options{}))
+	o.File.ForRestore = true
+	o.SQLite = new(*cmp.Or(o.SQLite, &sqlite.Options{}))
+	o.SQLite.ForRestore = true
+	o.Redis = new(*cmp.Or(o.Redis, &redis.Options{}))
+	o.Redis.ForRestore = true
+	return &o
 }
 
 var redisOpeners = openers[*redis.Store, redis.Options]{redis.Open, redis.Create, redis.OpenOrCreate}

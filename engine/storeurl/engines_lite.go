@@ -3,6 +3,7 @@
 package storeurl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,16 @@ import (
 // here or in the field, selects the defaults.
 type Options struct {
 	File *holdfast.Options
+
+	// ForRestore sets the file engine's option of that name.
+	ForRestore bool
+}
+
+// restoring returns a copy of o in which the file engine has ForRestore set.
+func (o Options) restoring() *Options {
+	o.File = new(*cmp.Or(o.File, &holdfast.Options{}))
+	o.File.ForRestore = true
+	return &o
 }
 
 func openDatabase(_ context.Context, _ mode, u URL, _ *Options) (queue.Store, error) {

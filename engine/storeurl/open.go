@@ -54,6 +54,9 @@ func (f openers[S, O]) open(ctx context.Context, m mode, location string, o *O) 
 var fileOpeners = openers[*holdfast.Store, holdfast.Options]{holdfast.Open, holdfast.Create, holdfast.OpenOrCreate}
 
 func open(ctx context.Context, m mode, url string, o *Options) (queue.Store, error) {
+	if o != nil && o.ForRestore {
+		o = o.restoring()
+	}
 	u, err := Parse(url)
 	if err != nil {
 		return nil, err

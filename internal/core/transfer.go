@@ -402,16 +402,11 @@ func Cancellations(records []Record) (notes []Record) {
 // ErrCopying is returned by the destination of a transfer until that is verified.
 var ErrCopying = rules.Subclass("the store holds an unfinished copy, restore or salvage; wait for that command, or run it again", queue.ErrNeedsOperator)
 
-type closedKey struct{}
-
-// CreateClosed returns a context in which an engine creates stores with a marker.
-func CreateClosed(ctx context.Context) context.Context {
-	return context.WithValue(ctx, closedKey{}, "{}")
-}
-
-// FirstMarker returns the marker record for a store that is created in ctx. Its
-// value is "" unless ctx comes from CreateClosed.
-func FirstMarker(ctx context.Context) (key, marker string) {
-	marker, _ = ctx.Value(closedKey{}).(string)
-	return copyKey, marker
+// FirstMarker returns the marker record for a new store. Its value is "" unless
+// the store is created for a restore.
+func FirstMarker(forRestore bool) (key, marker string) {
+	if forRestore {
+		return copyKey, "{}"
+	}
+	return copyKey, ""
 }

@@ -111,9 +111,6 @@ func (p *program) mutate(v reflect.Value) (long bool) {
 	case *func([]byte) ([]byte, error):
 		*x = migrateTo(pick(p, extremeBytes...))
 		return false
-	case *error: // Message.Err
-		*x = queue.ErrInvalidPayload
-		return false
 	case *map[string]string:
 		*x = p.extremeMap()
 		return false

@@ -18,17 +18,20 @@ type Owner = struct {
 	Uncertain bool      `json:"uncertain"` // the writer recorded an uncertain commit
 }
 
-// Values of Settings.OnDeadOwner.
+// A DeadOwnerPolicy is a value of Settings.OnDeadOwner.
+type DeadOwnerPolicy string
+
+// The policies. Package v2 documents them.
 const (
-	Stop        = "stop"
-	AutoRecover = "recover"
+	Stop        DeadOwnerPolicy = "stop"
+	AutoRecover DeadOwnerPolicy = "recover"
 )
 
 // Settings are kept in the store, so that every process agrees on them.
 type Settings struct {
 	// OnDeadOwner is what a process does when the last owner of the transfer
 	// lock died inside a commit.
-	OnDeadOwner string `json:"on_dead_owner"`
+	OnDeadOwner DeadOwnerPolicy `json:"on_dead_owner"`
 }
 
 // Check returns queue.ErrInvalid for an unknown value.

@@ -19,8 +19,8 @@ var maxTime = time.UnixMilli(253402300799999).UTC()
 
 // Message validates every field except Payload. An empty ID is valid.
 func Message(m queue.Message) error {
-	if m.Err != nil {
-		return m.Err
+	if err := m.Err(); err != nil {
+		return err
 	}
 	if m.ID != "" {
 		if err := rules.CheckID(m.ID); err != nil {

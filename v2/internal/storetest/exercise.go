@@ -80,7 +80,7 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 	}
 	last := []apiStep{
 		{"clear", func() error { _, err := s.Clear(ctx, "mail", queue.ClearOptions{Leased: true}); return err }},
-		{"set", func() error { return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover}) }},
+		{"set", func() error { return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: filestore.AutoRecover}) }},
 		{"settings", func() error { _, err := filestore.Of(s).Settings(ctx); return err }},
 		{"verify", func() error { _, err := filestore.Of(s).Verify(ctx, filestore.VerifyOptions{}); return err }},
 		{"backup", func() error { return Second(transfer.BackupFile(ctx, s, dir+"-copy", transfer.Options{})) }},
@@ -89,7 +89,7 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 		{"die inside a commit", func() error { return LeaveDeadOwner(dir) }},
 		{"recover with prior consent", func() error { _, err := s.Enqueue(ctx, "mail", Small("b")); return err }},
 		{"stop at the next", func() error {
-			return errors.Join(filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.Stop}), LeaveDeadOwner(dir))
+			return errors.Join(filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: filestore.Stop}), LeaveDeadOwner(dir))
 		}},
 		{"refused", func() error { _, err := s.Enqueue(ctx, "mail", Small("c")); return mustBe(err, holdfast.ErrStaleLock) }},
 		{"recover", func() error { _, err := s.Recover(ctx); return err }},

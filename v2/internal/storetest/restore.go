@@ -3,6 +3,7 @@
 package storetest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -13,9 +14,11 @@ import (
 
 // OpenForRestore opens or creates the destination of a transfer as the command does.
 func OpenForRestore(ctx context.Context, dir string, o *holdfast.Options) (*holdfast.Store, error) {
-	s, err := holdfast.OpenOrCreate(transfer.ForRestore(ctx), dir, o)
+	closed := *cmp.Or(o, &holdfast.Options{})
+	closed.ForRestore = true
+	s, err := holdfast.OpenOrCreate(ctx, dir, &closed)
 	if errors.Is(err, holdfast.ErrInterruptedInit) {
-		return holdfast.ResumeCreate(transfer.ForRestore(ctx), dir, o)
+		return holdfast.ResumeCreate(ctx, dir, &closed)
 	}
 	return s, err
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"example.com/holdfast/engine/redis"
-	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest"
 	"example.com/holdfast/internal/enginetest/history"
@@ -39,7 +38,7 @@ func twoHandles(t *testing.T) enginetest.Open {
 func twoHandlesOn(server *redistest.Server) enginetest.Open {
 	return func(t *testing.T, fake *history.Clock, seed uint64) (a, b queue.Store) {
 		open := func() queue.Store {
-			s, err := redis.OpenOrCreate(clock.WithWall(t.Context(), fake.Now), server.URL(fmt.Sprint(seed)), nil)
+			s, err := redis.OpenOrCreate(t.Context(), server.URL(fmt.Sprint(seed)), &redis.Options{Now: fake.Now})
 			if err != nil {
 				t.Fatal(err)
 			}

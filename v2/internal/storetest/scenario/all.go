@@ -58,7 +58,7 @@ func withDeadOwner(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 
 // withAutoRecover is withDeadOwner with AutoRecover set.
 func withAutoRecover(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
-	storetest.Must(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
+	storetest.Must(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: filestore.AutoRecover}))
 	withDeadOwner(t, d, s)
 }
 
@@ -141,7 +141,7 @@ var storeScenarios = []Scenario{
 	}},
 	{Name: "set", Setup: storetest.WithThree, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover})
+			return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: filestore.AutoRecover})
 		},
 	}},
 	{Name: "recover", Setup: withDeadOwner, Steps: []Step{

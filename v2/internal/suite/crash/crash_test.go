@@ -210,7 +210,7 @@ func TestCrashCreate(t *testing.T) {
 // store has no objects, which would also prevent that.
 func TestFaultResumeOfAWholeStore(t *testing.T) {
 	c := scenario.Scenario{Name: "resume-whole", Setup: func(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
-		mustDo(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
+		mustDo(t, filestore.Of(s).Set(t.Context(), filestore.Settings{OnDeadOwner: filestore.AutoRecover}))
 	}}
 	sc := c.Exploration(t)
 	sc.Run = func(fs fsguard.FS, j *explore.Journal) {

@@ -34,7 +34,7 @@ func TestCrashDuringRemoval(t *testing.T) {
 	ctx := t.Context()
 	var resumed atomic.Int64
 	c := scenario.Scenario{Setup: func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
-		mustDo(t, filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: holdfast.AutoRecover}), second(s.EnqueueBatch(ctx, "mail", storetest.Smalls(n))))
+		mustDo(t, filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: filestore.AutoRecover}), second(s.EnqueueBatch(ctx, "mail", storetest.Smalls(n))))
 	}, Cold: true, Steps: []scenario.Step{
 		func(ctx context.Context, s *holdfast.Store, _ scenario.Receipts) error {
 			return second(s.Clear(ctx, "mail", queue.ClearOptions{}))

@@ -197,7 +197,7 @@ func tryEnqueue(args []string) error {
 // store has been recovered.
 func TestSyncErrorThenKill(t *testing.T) {
 	t.Parallel()
-	for _, consent := range []string{holdfast.Stop, holdfast.AutoRecover} {
+	for _, consent := range []holdfast.DeadOwnerPolicy{holdfast.Stop, holdfast.AutoRecover} {
 		s, dir := storetest.New(t, &holdfast.Options{OnDeadOwner: consent})
 		ctx := t.Context()
 		p := testrun.StartRole(t, "die uncertain", dir)

@@ -18,9 +18,9 @@ import (
 
 	_ "github.com/ncruces/go-sqlite3/driver"
 
+	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/engine/storeurl"
-	"example.com/holdfast/internal/clock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/internal/filestore"
@@ -69,11 +69,11 @@ func open(t *testing.T, url string, c *testClock) queue.Store {
 }
 
 func openWith(t *testing.T, url string, c *testClock, database sqlite.Options) queue.Store {
-	ctx := clock.WithWall(t.Context(), c.wall)
-	ctx = clock.WithReader(ctx, func() clock.Reading { return clock.Reading(c.Instant) })
 	o := storetest.Options(seam.Options{Clock: c, Index: smallSegments})
 	holders := storetest.OwnHolders(&o)
-	s := must(storeurl.OpenOrCreate(ctx, url, &storeurl.Options{File: o, SQLite: &database}))
+	database.Now = c.wall
+	database.Uptime = func() (string, time.Duration) { return c.BootID, c.Boot }
+	s := must(storeurl.OpenOrCreate(t.Context(), url, &storeurl.Options{File: o, SQLite: &database, Redis: &redis.Options{Now: c.wall}}))
 	t.Cleanup(func() {
 		check(s.Close())
 		holders.CloseAll()

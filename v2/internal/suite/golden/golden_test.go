@@ -119,7 +119,7 @@ func TestWriteRelease(t *testing.T) {
 		fixture{s, t, t.Context(), c}.fill()
 		*c = *newClock()
 		if file, ok := s.(*holdfast.Store); ok {
-			check(filestore.Of(file).Set(t.Context(), filestore.Settings{OnDeadOwner: holdfast.AutoRecover}))
+			check(filestore.Of(file).Set(t.Context(), filestore.Settings{OnDeadOwner: filestore.AutoRecover}))
 			write(backupFile, backupOf(t, file))
 			restored := memory.New(&memory.Options{Now: c.wall})
 			restore(t, dir, restored)

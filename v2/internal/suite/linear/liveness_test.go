@@ -74,7 +74,7 @@ func (m *simulatedMachine) RefuseRecovery() error {
 		return err
 	}
 	defer s.Close()
-	return filestore.Of(s).Set(context.Background(), filestore.Settings{OnDeadOwner: holdfast.Stop})
+	return filestore.Of(s).Set(context.Background(), filestore.Settings{OnDeadOwner: filestore.Stop})
 }
 
 // A seededReader returns reproducible bytes. It is safe for concurrent use.

@@ -99,7 +99,7 @@ func (c *initCommand) print(s session.Store, verb string, line initLine) {
 func (c *initCommand) createDirectory(ctx context.Context) error {
 	o := c.Options()
 	why := ""
-	o.OnDeadOwner = cmp.Or(c.policy, holdfast.Stop)
+	o.OnDeadOwner = cmp.Or(holdfast.DeadOwnerPolicy(c.policy), holdfast.Stop)
 	if c.policy == "" && c.InTermux() {
 		o.OnDeadOwner = holdfast.AutoRecover
 		why = ", the default under Termux"
@@ -114,7 +114,7 @@ func (c *initCommand) createDirectory(ctx context.Context) error {
 		if slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, filepath.Ext(c.Dir)) {
 			c.Note("directory", "this store is a directory; for a SQLite database, remove it and use %s", c.Suggest("--store sqlite:%s", c.Dir))
 		}
-		c.print(s, verb, initLine{OnDeadOwner: o.OnDeadOwner, Resumed: c.resume, Created: true})
+		c.print(s, verb, initLine{OnDeadOwner: string(o.OnDeadOwner), Resumed: c.resume, Created: true})
 		switch {
 		case c.JSON:
 		case o.OnDeadOwner == holdfast.Stop:

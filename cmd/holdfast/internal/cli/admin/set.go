@@ -14,7 +14,6 @@ import (
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
-	holdfast "example.com/holdfast/v2"
 )
 
 // SetCommand returns the set command.
@@ -126,8 +125,8 @@ func applySetting(set *filestore.Settings, arg string) error {
 	if !ok || name != "on_dead_owner" {
 		return clierr.Usagef("unknown store setting %q; use on_dead_owner=stop or on_dead_owner=recover, or name a queue with --queue", arg)
 	}
-	switch v := value; v {
-	case holdfast.Stop, holdfast.AutoRecover:
+	switch v := filestore.DeadOwnerPolicy(value); v {
+	case filestore.Stop, filestore.AutoRecover:
 		set.OnDeadOwner = v
 		return nil
 	}

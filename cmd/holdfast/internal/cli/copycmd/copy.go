@@ -105,7 +105,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 		return fmt.Errorf("nothing was copied: %w", clierr.ErrDeclined)
 	}
 	c.AwaitLock(ctx, source)
-	target, err := c.openTarget(ctx)
+	target, err := c.openTarget(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -120,9 +120,9 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 }
 
 // openTarget selects the destination, and opens or creates it.
-func (c *command) openTarget(ctx context.Context) (queue.Store, error) {
+func (c *command) openTarget(ctx context.Context, forRestore bool) (queue.Store, error) {
 	c.Select(c.to)
-	target, err := openOrCreate(ctx, c.Session)
+	target, err := openOrCreate(ctx, c.Session, forRestore)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, clierr.With(err, clierr.Details{Advice: "create the parent directory first"})
 	}

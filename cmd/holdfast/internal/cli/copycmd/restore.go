@@ -59,7 +59,7 @@ func restore(ctx context.Context, sess *session.Session, from io.Reader, o trans
 	if err := transfer.CheckBackupHeader(io.TeeReader(from, &begin)); err != nil {
 		return err
 	}
-	target, err := openOrCreate(transfer.ForRestore(ctx), sess)
+	target, err := openOrCreate(ctx, sess, true)
 	if err != nil {
 		return sess.ExplainMissingParent(err)
 	}

@@ -73,7 +73,7 @@ func (c *command) salvage(ctx context.Context, lost string) error {
 		return err
 	}
 	defer source.Close() // only read
-	target, err := c.openTarget(transfer.ForRestore(ctx))
+	target, err := c.openTarget(ctx, true)
 	if err != nil {
 		return err
 	}

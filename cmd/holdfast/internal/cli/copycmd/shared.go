@@ -32,13 +32,16 @@ func listSkipped(w io.Writer, skipped []transfer.Skipped) {
 
 // openOrCreate opens or creates the selected store. It finishes a creation that
 // an earlier run did not.
-func openOrCreate(ctx context.Context, sess *session.Session) (session.Store, error) {
+func openOrCreate(ctx context.Context, sess *session.Session, forRestore bool) (session.Store, error) {
+	o := sess.StoreOptions()
+	o.ForRestore = forRestore
+	o.File.ForRestore = forRestore
 	if !sess.IsFile() {
-		return storeurl.OpenOrCreate(ctx, sess.URL.Raw(), sess.StoreOptions())
+		return storeurl.OpenOrCreate(ctx, sess.URL.Raw(), o)
 	}
-	target, err := holdfast.OpenOrCreate(ctx, sess.Dir, sess.Options())
+	target, err := holdfast.OpenOrCreate(ctx, sess.Dir, o.File)
 	if errors.Is(err, holdfast.ErrInterruptedInit) {
-		return sess.Engine.Resume(ctx, sess.Dir, sess.Options())
+		return sess.Engine.Resume(ctx, sess.Dir, o.File)
 	}
 	if err != nil {
 		return nil, err

@@ -89,7 +89,7 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 		l.ID = s.ID()
 		l.Revision = st.Revision
 		l.Confirmed = st.Confirmed
-		l.OnDeadOwner = set.OnDeadOwner
+		l.OnDeadOwner = string(set.OnDeadOwner)
 		for _, q := range st.Queues {
 			l.Pending += q.Pending
 			l.Processing += q.Processing

@@ -25,7 +25,7 @@ func TestDoctorWithAnExistingStore(t *testing.T) {
 	if x.Verdict == severityFail || !x.Exists || x.CheckedDir != s.Dir || len(x.Checks) != len(checkNames())+1 {
 		t.Errorf("%+v", x)
 	}
-	if l := x.Store; l == nil || l.ID == "" || l.Pending != 1 || l.Processing != 1 || l.Failed != 0 || !l.Confirmed || l.OnDeadOwner != holdfast.Stop || l.Error != "" {
+	if l := x.Store; l == nil || l.ID == "" || l.Pending != 1 || l.Processing != 1 || l.Failed != 0 || !l.Confirmed || l.OnDeadOwner != string(holdfast.Stop) || l.Error != "" {
 		t.Errorf("the store: %+v", l)
 	}
 	if c, _ := x.Check("store"); c.Outcome != outcomePassed {

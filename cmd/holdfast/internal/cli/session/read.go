@@ -77,7 +77,7 @@ func (sess *Session) noteUnconfirmed(ctx context.Context, o *holdfast.Owner) {
 	remedy := "run: " + sess.Suggest("holdfast recover {store}")
 	sess.quickRead(ctx, func(s FileStore) error { // on error, the command is still right
 		set, err := s.Settings(ctx)
-		if set.OnDeadOwner == holdfast.AutoRecover {
+		if set.OnDeadOwner == filestore.AutoRecover {
 			remedy = "the next write recovers the store"
 		}
 		return err
