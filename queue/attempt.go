@@ -5,8 +5,8 @@ import "time"
 // An Attempt is one claim of a message, as listed in [Entry.History].
 //
 // A history holds at most 16 ended attempts and 2 KiB of workers and errors. To
-// stay within that, the store drops the oldest attempt that was released,
-// snoozed or unhandled or, if only the newest is one, the oldest of all. Gaps in
+// stay within that, the store drops the oldest attempt that was released
+// or unhandled or, if only the newest is one, the oldest of all. Gaps in
 // the numbers show what is missing. A file store on a full disk records no
 // attempts.
 type Attempt struct {
@@ -19,10 +19,37 @@ type Attempt struct {
 
 	Worker string // the Label of the claim
 
-	// Ended is completed, retried, failed, cancelled, reaped, released, snoozed
-	// (released with a delay) or unhandled. It is empty while the attempt runs.
-	Ended string
+	Ended   AttemptEnd // empty while the attempt runs
+	Delayed bool       // it was released with a delay, as by worker.Snooze
 
-	// Error is the cause of a retry, failure or reap, truncated to 256 bytes.
+	// Error says why it was retried, failed or reaped, truncated to 256 bytes.
 	Error string
 }
+
+// An AttemptEnd says how an attempt ended. Worker events, logs, the command and
+// the dashboard use the same names. The values are stable.
+type AttemptEnd string
+
+// The ways in which an attempt can end.
+const (
+	AttemptCompleted AttemptEnd = "completed" // it was acked
+	AttemptRetried   AttemptEnd = "retried"   // it counts as a failure, and another attempt is due
+	AttemptFailed    AttemptEnd = "failed"    // the message is kept as failed
+	AttemptReleased  AttemptEnd = "released"  // by a snooze, a pause or a shutdown; it is not a failure
+	AttemptUnhandled AttemptEnd = "unhandled" // the worker had no handler for it; it is not a failure
+	AttemptCancelled AttemptEnd = "cancelled" // the message was cancelled or cleared while it ran
+	AttemptReaped    AttemptEnd = "reaped"    // its lease was ended; see [ReapCause]
+)
+
+// A ReturnReason says why a message is pending again. Except for a reprocess, it
+// is the [AttemptEnd] of the last attempt. The values are stable.
+type ReturnReason string
+
+// The reasons for a return.
+const (
+	ReturnRetried     = ReturnReason(AttemptRetried)
+	ReturnReleased    = ReturnReason(AttemptReleased)
+	ReturnUnhandled   = ReturnReason(AttemptUnhandled)
+	ReturnReaped      = ReturnReason(AttemptReaped)
+	ReturnReprocessed = ReturnReason("reprocessed")
+)

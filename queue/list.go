@@ -24,8 +24,8 @@ type Entry struct {
 	Key                   string
 	Group                 string
 	Attempts              uint64
-	Uncounted             uint64
-	Expiries              uint64
+	Uncounted             uint64 // attempts that were released or unhandled, or came before a reprocess
+	Expiries              uint64 // attempts that were reaped
 	UncountedExpiries     uint64 // as in Delivery
 	Error                 string // the last error; empty: none
 	PayloadBytes          int64
@@ -52,9 +52,8 @@ type Entry struct {
 	Label      string
 	Fence      uint64
 
-	// Set on a returned message: reaped, retried, released, unhandled or
-	// reprocessed.
-	Returned string
+	// Returned is set on a message that is pending again.
+	Returned ReturnReason
 
 	// Set on a failed message.
 	FailedName string

@@ -33,7 +33,7 @@ type Periodic struct {
 	SkipMissed bool
 
 	// KeepAll enqueues every tick. Without it, a tick is skipped while the
-	// message of the previous one is unclaimed, released or snoozed, so a paused
+	// message of the previous one is unclaimed or released, so a paused
 	// or unattended queue holds one message for the schedule.
 	KeepAll bool
 

@@ -75,9 +75,9 @@ type Counters struct {
 	Claimed     uint64 `json:"claimed"`    // including loads
 	Completed   uint64 `json:"completed"`  // acks
 	Retried     uint64 `json:"retried"`    // retries that returned the message
-	Released    uint64 `json:"released"`
-	Reaped      uint64 `json:"reaped"` // leases that ended without settlement
-	Failed      uint64 `json:"failed"` // for any reason, including damage
+	Released    uint64 `json:"released"`   // including unhandled attempts
+	Reaped      uint64 `json:"reaped"`     // leases that ended without settlement
+	Failed      uint64 `json:"failed"`     // for any reason, including damage
 	Reprocessed uint64 `json:"reprocessed"`
 	Cleared     uint64 `json:"cleared"`
 	Cancelled   uint64 `json:"cancelled"`

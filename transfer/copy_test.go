@@ -164,7 +164,7 @@ func TestVerificationDetectsFaults(t *testing.T) {
 		"slot mail m":      message(func(m *core.Message) { m.Payload.Data[8] ^= 1 }),
 		"slot mail z":      message(func(m *core.Message) { m.Seq += 100 }),
 		"slot mail later":  message(func(m *core.Message) { m.NotBefore++ }),
-		"failed aside bad": message(func(m *core.Message) { m.Error = "" }),
+		"failed aside bad": message(func(m *core.Message) { m.LastError = "" }),
 		"queue drained":    func(any) any { return core.Queue{} },
 		"fence":            func(any) any { return uint64(1) },
 	} {

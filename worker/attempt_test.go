@@ -39,7 +39,7 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 					return nil
 				})
 				synctest.Wait()
-				want(t, "initial events", s.seen(), []string{"panicked bad", "retried bad", "acked good"})
+				want(t, "initial events", s.seen(), []string{"panicked bad", "retried bad", "completed good"})
 				s.pass(time.Minute)
 				w.wantStop()
 				want(t, "calls", calls, 3)
@@ -65,7 +65,7 @@ func TestPanicWithValueThatCannotBeRead(t *testing.T) {
 		})
 		synctest.Wait()
 		w.wantStop()
-		want(t, "events", s.seen(), []string{"panicked bad", "retried bad", "acked good", "draining"})
+		want(t, "events", s.seen(), []string{"panicked bad", "retried bad", "completed good", "draining"})
 	})
 }
 
@@ -100,7 +100,7 @@ func TestPanicDuringRenewal(t *testing.T) {
 		want(t, "events", s.seen(), []string{"panicked a", "retried a"})
 		s.tap.heal()
 		s.pass(2 * time.Hour)
-		want(t, "final events", s.seen(EventAcked, EventLost), []string{"acked a"})
+		want(t, "final events", s.seen(EventCompleted, EventLost), []string{"completed a"})
 		w.wantStop()
 		s.wantCounters("claimed 2, completed 1, retried 1")
 	})
@@ -117,7 +117,7 @@ func TestPayloadThatDoesNotDecode(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "handler calls", called, 2)
-		want(t, "events", s.seen(), []string{"acked good", "failed odd", "acked good-2", "draining"})
+		want(t, "events", s.seen(), []string{"completed good", "failed odd", "completed good-2", "draining"})
 		e := s.failed("odd")
 		want(t, "payload kept", string(e.Payload), odd)
 		fault := s.event(EventFailed).Err

@@ -33,13 +33,13 @@ func TestUncertainCommit(t *testing.T) {
 		acked     []string
 	}{
 		{"committed, according to Resolve", true, func(is bool) (bool, error) { return is, nil },
-			[]string{"ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
+			[]string{"ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"completed a", "completed b"}},
 		{"not committed, according to Resolve", false, func(is bool) (bool, error) { return is, nil },
-			[]string{"ack a", "claim mail 1", "ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
+			[]string{"ack a", "claim mail 1", "ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"completed a", "completed b"}},
 		// b stays leased without a handler until its lease expires.
 		{"committed, but too old to resolve", true, func(bool) (bool, error) { return false, errForgot },
 			[]string{"ack a", "claim mail 1", "wait mail", "claim mail 1", "ack b, claim mail 1", "wait mail"},
-			"claimed 3, completed 2, reaped 1", []string{"acked a", "acked b"}},
+			"claimed 3, completed 2, reaped 1", []string{"completed a", "completed b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
@@ -78,7 +78,7 @@ func TestUncertainCommit(t *testing.T) {
 				w.wantStop()
 				calls := slices.DeleteFunc(s.tap.takeCalls(), func(call string) bool { return strings.HasPrefix(call, "reap") })
 				want(t, "store calls", calls, c.calls)
-				want(t, "acked", s.seen(EventAcked, EventLost), c.acked)
+				want(t, "acked", s.seen(EventCompleted, EventLost), c.acked)
 				want(t, "uncertainty reported", errors.Is(s.event(eventUncertain).Err, queue.ErrUncertain), true)
 				s.wantCounters(c.counters)
 			})
@@ -95,9 +95,9 @@ func TestUncertainSettlements(t *testing.T) {
 		event     EventKind
 		counters  string
 	}{
-		{"discard", Discard("old"), EventDiscarded, "claimed 1, completed 1"},
+		{"discard", Discard("old"), EventCompleted, "claimed 1, completed 1"},
 		{"retry", RetryAfter(time.Hour, errFlaky), EventRetried, "claimed 1, retried 1"},
-		{"snooze", Snooze(time.Hour), EventSnoozed, "claimed 1, released 1"},
+		{"snooze", Snooze(time.Hour), EventReleased, "claimed 1, released 1"},
 		{"fail", Fail(errFlaky), EventFailed, "claimed 1, failed 1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -138,7 +138,7 @@ func TestUncertainRefusal(t *testing.T) {
 		s.pass(time.Millisecond)
 		s.take("a")
 		s.pass(5 * time.Second)
-		want(t, "events", s.seen(EventLost, EventAcked), []string{"lost a", "acked b"})
+		want(t, "events", s.seen(EventLost, EventCompleted), []string{"lost a", "completed b"})
 		w.wantStop()
 	})
 }
@@ -152,7 +152,7 @@ func TestUncertainReaping(t *testing.T) {
 		w := s.startOn(&uncertainReapStore{tap: s.tap}, s.options(Options{}), succeed)
 		s.pass(time.Second)
 		w.wantStop()
-		want(t, "events", s.seen(), []string{"uncertain", "reaped a", "acked a", "draining"})
+		want(t, "events", s.seen(), []string{"uncertain", "reaped a", "completed a", "draining"})
 	})
 }
 

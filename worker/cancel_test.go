@@ -17,7 +17,7 @@ func TestCancel(t *testing.T) {
 		"error":   {context.Canceled, "cancelled a", queue.Cancelled},
 		"fail":    {Fail(nil), "cancelled a", queue.Cancelled},
 		"discard": {Discard("stopped"), "cancelled a", queue.Cancelled},
-		"success": {nil, "acked a", queue.Completed},
+		"success": {nil, "completed a", queue.Completed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {

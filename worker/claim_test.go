@@ -29,7 +29,7 @@ func TestTimeLimit(t *testing.T) {
 		})
 		s.pass(3 * time.Second)
 		w.wantStop()
-		want(t, "events", s.seen(), []string{"retried obeys", "acked done-all-the-same", "draining"})
+		want(t, "events", s.seen(), []string{"retried obeys", "completed done-all-the-same", "draining"})
 		want(t, "cause of the context", cause, ErrTimeout)
 		e, err := s.store.Show(t.Context(), "mail", "obeys")
 		if err != nil {
@@ -64,7 +64,7 @@ func TestStuckHandler(t *testing.T) {
 		want(t, "renewals before it", len(s.seen(eventRenewed)), 1)
 		s.tap.takeCalls()
 		s.pass(2 * time.Minute)
-		want(t, "events after lease expiry", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge"})
+		want(t, "events after lease expiry", s.seen(), []string{"stuck wedge", "reaped wedge", "completed wedge"})
 		for _, call := range s.tap.takeCalls() {
 			if strings.Contains(call, "extend") || strings.HasSuffix(call, "claim mail 2") && !strings.HasPrefix(call, "ack") {
 				t.Errorf("call %q after the handler was found stuck", call)
@@ -72,11 +72,11 @@ func TestStuckHandler(t *testing.T) {
 		}
 		close(free)
 		synctest.Wait()
-		want(t, "final events", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge", "lost wedge"})
+		want(t, "final events", s.seen(), []string{"stuck wedge", "reaped wedge", "completed wedge", "lost wedge"})
 		want(t, "action of the late result", s.event(EventLost).Action, ActionRetry)
 		s.enqueue("next-1", "next-2")
 		synctest.Wait()
-		want(t, "both slots are free", len(s.seen(EventAcked)), 3)
+		want(t, "both slots are free", len(s.seen(EventCompleted)), 3)
 		w.wantStop()
 		s.wantCounters("claimed 4, completed 3, reaped 1")
 	})
@@ -91,7 +91,7 @@ func TestStuckHandlerThatReturns(t *testing.T) {
 			return nil
 		})
 		s.pass(20 * time.Second)
-		want(t, "events", s.seen(), []string{"stuck slow", "acked slow"})
+		want(t, "events", s.seen(), []string{"stuck slow", "completed slow"})
 		w.wantStop()
 	})
 }
@@ -109,11 +109,11 @@ func TestLostLease(t *testing.T) {
 				t.Errorf("cause %v, want ErrStale", context.Cause(ctx))
 			}
 			return errFlaky
-		}, []string{"lost a", "dropped a", "acked b"}},
+		}, []string{"lost a", "dropped a", "completed b"}},
 		{"found by the settlement", func(context.Context, *Job[string]) error {
 			time.Sleep(watchAfter / 2)
 			return errFlaky
-		}, []string{"lost a", "acked b"}},
+		}, []string{"lost a", "completed b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {

@@ -41,7 +41,7 @@ func TestCollects(t *testing.T) {
 		want(t, "leases lost", s.seen(EventLost), []string(nil))
 		close(handled)
 		s.pass(time.Second)
-		want(t, "acked during a collection", s.seen(EventAcked), []string{"acked long"})
+		want(t, "acked during a collection", s.seen(EventCompleted), []string{"completed long"})
 		collected <- struct{}{}
 		s.pass(53 * time.Minute)
 		want(t, "within the interval", s.noted(), []string{"begin", "end"})

@@ -58,7 +58,7 @@ func TestAllocationsForEachMessage(t *testing.T) {
 			Concurrency: c.slots,
 			Logger:      slog.New(slog.DiscardHandler),
 			Observe: func(e Event) {
-				if e.Kind == EventAcked {
+				if e.Kind == EventCompleted {
 					if acked++; acked == messages {
 						cancel()
 					}

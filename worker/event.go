@@ -3,6 +3,8 @@ package worker
 import (
 	"log/slog"
 	"time"
+
+	"example.com/holdfast/queue"
 )
 
 // EventKind is the type of an [Event]. Besides the constants there are kinds for
@@ -10,28 +12,26 @@ import (
 // between releases.
 type EventKind string
 
-// Message events. Each claim ends with exactly one of acked, discarded,
-// retried, failed, snoozed, paused, unhandled, released, cancelled, expired, lost
-// and unsettled. Panicked and stuck may precede that event.
+// Message events. Each claim ends with exactly one of completed, retried, failed,
+// released, unhandled, cancelled, lost and unsettled. The first six, and reaped,
+// are the names in the message's history; see [queue.AttemptEnd]. Panicked and
+// stuck may precede that event, and expired may follow it.
 const (
+	EventCompleted = EventKind(queue.AttemptCompleted) // acked; Action tells a discard apart
+	EventRetried   = EventKind(queue.AttemptRetried)   // see Err and Delay
+	EventFailed    = EventKind(queue.AttemptFailed)    // kept under FailedName
+	EventReleased  = EventKind(queue.AttemptReleased)  // for Delay; Action tells a snooze or pause apart
+	EventUnhandled = EventKind(queue.AttemptUnhandled) // left to other workers after [ErrUnknownKind]
+	EventCancelled = EventKind(queue.AttemptCancelled) // by Store.Cancel
+	EventReaped    = EventKind(queue.AttemptReaped)    // any worker's lease was reaped; see Err
+
 	EventClaimed   EventKind = "claimed"
-	EventAcked     EventKind = "acked"
-	EventDiscarded EventKind = "discarded" // acked without being processed
-	EventRetried   EventKind = "retried"   // see Err and Delay
-	EventFailed    EventKind = "failed"    // kept under FailedName
-	EventSnoozed   EventKind = "snoozed"   // see Delay
-	EventPaused    EventKind = "paused"    // released, and its queue or group is paused for Delay
-	EventUnhandled EventKind = "unhandled" // released for Delay after [ErrUnknownKind]
-	EventReleased  EventKind = "released"  // during shutdown, for a pause, or so that a message can run alone
-	EventCancelled EventKind = "cancelled" // by Store.Cancel
-	EventExpired   EventKind = "expired"   // returned after its NotAfter
+	EventExpired   EventKind = "expired"   // it was returned after its NotAfter, and has ended
 	EventLost      EventKind = "lost"      // the worker no longer owns the claim
 	EventUnsettled EventKind = "unsettled" // the worker stopped before it could settle
 	EventPanicked  EventKind = "panicked"  // or called runtime.Goexit; Err is a *PanicError
 	EventStuck     EventKind = "stuck"     // the handler ignores its cancelled context; renewals ended
-
-	EventReaped  EventKind = "reaped"  // any worker's lease was reaped; see Err
-	EventDamaged EventKind = "damaged" // failed because its payload is damaged
+	EventDamaged   EventKind = "damaged"   // failed because its payload is damaged
 )
 
 // EventStoreFailed reports that the store call Op failed and is retried after
@@ -111,7 +111,7 @@ var logMessages = map[EventKind]string{
 	EventDamaged:   "damaged payload",
 	eventUncertain: "uncertain commit",
 	eventJumped:    "clock jumped or process was suspended",
-	EventUnhandled: "cannot handle the message; leaving it to other workers",
+	EventUnhandled: "unhandled; leaving the message to other workers",
 	eventAlone:     "running a repeatedly reaped message alone",
 	eventPostponed: "not claiming until the running handlers finish, to run a repeatedly reaped message alone",
 
@@ -135,7 +135,11 @@ func (e Event) level() slog.Level {
 			return slog.LevelError
 		}
 		return slog.LevelWarn
-	case EventRetried, EventPaused, EventDiscarded, EventCancelled, eventDraining, eventStoreAnswered:
+	case EventCompleted, EventReleased:
+		if e.Action == ActionDiscard || e.Action == ActionPause {
+			return slog.LevelInfo
+		}
+	case EventRetried, EventCancelled, eventDraining, eventStoreAnswered:
 		return slog.LevelInfo
 	}
 	return slog.LevelDebug

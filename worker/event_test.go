@@ -35,7 +35,7 @@ func TestObserverThatPanics(t *testing.T) {
 		w := s.startOn(s.tap, o, succeed)
 		synctest.Wait()
 		w.wantStop()
-		want(t, "events", s.seen(), []string{"acked a", "draining"})
+		want(t, "events", s.seen(), []string{"completed a", "draining"})
 	})
 }
 
@@ -77,7 +77,7 @@ func TestLog(t *testing.T) {
 		want(t, "log", log.String(), strings.Join([]string{
 			`level=INFO msg="worker: retried" queue=mail id=b group=acme attempt=1 action=retry failures=1 delay=2s error="no answer from the server"`,
 			`level=ERROR msg="worker: failed" queue=mail id=c group=acme attempt=1 action=fail failures=1 failed_name=c error="no such user"`,
-			`level=INFO msg="worker: discarded" queue=mail id=d group=acme attempt=1 action=discard error="discarded: too old"`,
+			`level=INFO msg="worker: completed" queue=mail id=d group=acme attempt=1 action=discard error="discarded: too old"`,
 			`level=INFO msg="worker: draining"`,
 		}, "\n")+"\n")
 	})
@@ -97,7 +97,7 @@ func TestDamagedMessageIsReported(t *testing.T) {
 		w := s.start(Options{}, succeed)
 		synctest.Wait()
 		want(t, "store calls", s.tap.takeCalls(), []string{"reap mail", "claim mail 1", "claim mail 1", "ack good, claim mail 1", "wait mail"})
-		want(t, "events", s.seen(), []string{"damaged bad", "acked good"})
+		want(t, "events", s.seen(), []string{"damaged bad", "completed good"})
 		want(t, "failed name", s.event(EventDamaged).FailedName, "bad")
 		w.wantStop()
 	})
@@ -128,7 +128,7 @@ func TestEachClaimHasOneFinalEvent(t *testing.T) {
 		})
 		s.pass(time.Hour)
 		w.wantStop()
-		ends := map[EventKind]bool{EventAcked: true, EventDiscarded: true, EventRetried: true, EventFailed: true, EventSnoozed: true, EventReleased: true, EventLost: true, EventUnsettled: true}
+		ends := map[EventKind]bool{EventCompleted: true, EventRetried: true, EventFailed: true, EventReleased: true, EventLost: true, EventUnsettled: true}
 		open := map[string]int{}
 		for _, e := range s.events {
 			claim := fmt.Sprint(e.ID, " ", e.Attempt)
@@ -176,4 +176,59 @@ func TestLogOfAPanicAndADrain(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestLogAndHistoryNameAnEndingAlike(t *testing.T) {
+	for name, c := range map[string]struct {
+		result error
+		ttl    time.Duration
+		want   queue.AttemptEnd
+	}{
+		"ack":             {want: queue.AttemptCompleted},
+		"discard":         {result: Discard("old"), want: queue.AttemptCompleted},
+		"retry":           {result: RetryAfter(time.Hour, errFlaky), want: queue.AttemptRetried},
+		"retry after TTL": {result: errFlaky, ttl: time.Second, want: queue.AttemptRetried},
+		"fail":            {result: Fail(errFlaky), want: queue.AttemptFailed},
+		"snooze":          {result: Snooze(time.Hour), want: queue.AttemptReleased},
+		"pause":           {result: PauseQueue(time.Hour), want: queue.AttemptReleased},
+		"unknown kind":    {result: ErrUnknownKind, want: queue.AttemptUnhandled},
+		"cancel":          {result: errFlaky, want: queue.AttemptCancelled},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFixture(t, func(s *fixture) {
+				mail := queue.New[string](s.store, "mail")
+				ref := must(mail.Enqueue(t.Context(), "a", queue.EnqueueOptions{ID: "a", TTL: c.ttl, Retention: time.Hour})).Ref()
+				var log bytes.Buffer
+				o := s.options(Options{})
+				o.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+				w := s.startOn(s.tap, o, func(ctx context.Context, _ *Job[string]) error {
+					time.Sleep(2 * time.Second)
+					if c.want == queue.AttemptCancelled {
+						must(s.store.Cancel(ctx, ref))
+					}
+					return c.result
+				})
+				s.pass(2*time.Second + time.Millisecond)
+				w.wantStop()
+
+				want(t, "history", historyOf(s, ref)[0].Ended, c.want)
+				want(t, "event", s.event(EventKind(c.want)).Attempt, 1)
+				if !strings.Contains(log.String(), `msg="worker: `+string(c.want)) {
+					t.Errorf("the log does not say %q:\n%s", c.want, &log)
+				}
+			})
+		})
+	}
+}
+
+// historyOf returns the attempts of a message in any state.
+func historyOf(s *fixture, ref queue.Ref) []queue.Attempt {
+	ctx := s.t.Context()
+	if live, err := s.store.Show(ctx, ref.Queue, ref.ID); err == nil {
+		return live[0].History
+	}
+	if failed, err := s.store.ShowFailed(ctx, ref); err == nil {
+		return failed.History
+	}
+	return must(s.store.ShowFinished(ctx, ref)).History
 }

@@ -51,7 +51,7 @@ func ExampleRun() {
 		Logger:  slog.New(slog.DiscardHandler),
 		Observe: func(e worker.Event) {
 			switch e.Kind {
-			case worker.EventAcked, worker.EventFailed:
+			case worker.EventCompleted, worker.EventFailed:
 				if settled++; settled == 3 {
 					cancel()
 				}

@@ -51,7 +51,7 @@ func TestRunUntilIdleReportsDamageAfterItsOtherWork(t *testing.T) {
 		if !errors.Is(err, queue.ErrDamaged) || first.ID != "bad-1" {
 			s.t.Fatalf("got %v, want the damage of bad-1", err)
 		}
-		want(s.t, "events", s.seen(), []string{"damaged bad-1", "damaged bad-2", "acked good"})
+		want(s.t, "events", s.seen(), []string{"damaged bad-1", "damaged bad-2", "completed good"})
 		want(s.t, "next", next.Sub(s.began), time.Hour)
 	})
 }

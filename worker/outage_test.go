@@ -48,6 +48,6 @@ func TestUncertainAckOfMessageThatWasTakenOver(t *testing.T) {
 		w := s.start(Options{}, succeed)
 		s.pass(3 * queue.DefaultLease)
 		w.wantStop()
-		want(s.t, "events", s.seen(EventAcked, EventLost), []string{"lost a"})
+		want(s.t, "events", s.seen(EventCompleted, EventLost), []string{"lost a"})
 	})
 }

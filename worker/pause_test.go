@@ -34,7 +34,7 @@ func TestOnlyCallsInFlightAreMadeDuringABan(t *testing.T) {
 			first.wantStop()
 			second.wantStop()
 			want(t, "calls during the ban", len(s.noted()), 20)
-			want(t, "pause events", len(s.seen(EventPaused)), 20)
+			want(t, "releases", len(s.seen(EventReleased)), 20)
 			s.wantCounters("claimed 1020, completed 1000, released 20")
 		})
 	}
@@ -61,7 +61,7 @@ func TestPauseStopsMessagesThatWereJustClaimed(t *testing.T) {
 		s.pass(time.Minute)
 		w.wantStop()
 		want(t, "started", slices.Sorted(slices.Values(s.noted())), []string{"quick", "refused"})
-		want(t, "events", s.seen(EventPaused, EventReleased), []string{"paused refused", "released claimed"})
+		want(t, "events", s.seen(EventReleased), []string{"released refused", "released claimed"})
 	})
 }
 
@@ -113,7 +113,7 @@ func TestPauseOutlivesTheClaim(t *testing.T) {
 				s.pass(time.Hour)
 				w.wantStop()
 				want(t, "next call", s.noted(), []string{(c.call + time.Minute).String()})
-				want(t, "events", s.seen(EventCancelled, EventLost, EventAcked, EventStoreFailed), []string{c.event, "acked b"})
+				want(t, "events", s.seen(EventCancelled, EventLost, EventCompleted, EventStoreFailed), []string{c.event, "completed b"})
 			})
 		})
 	}
@@ -139,6 +139,6 @@ func TestExpiryWhileHandling(t *testing.T) {
 		})
 		s.pass(time.Minute)
 		w.wantStop()
-		want(t, "events", s.seen(EventClaimed, EventSnoozed, EventExpired), []string{"claimed a", "expired a"})
+		want(t, "events", s.seen(EventClaimed, EventReleased, EventExpired), []string{"claimed a", "released a", "expired a"})
 	})
 }

@@ -111,7 +111,7 @@ func TestNotificationsAreUnavailable(t *testing.T) {
 		s.pass(10 * time.Second)
 		s.enqueue("a")
 		s.pass(outagePause)
-		want(t, "events", s.seen(EventAcked), []string{"acked a"})
+		want(t, "events", s.seen(EventCompleted), []string{"completed a"})
 		s.pass(2 * queue.DefaultLease)
 		s.wantCounters("claimed 3, completed 2, reaped 1")
 		w.wantStop()

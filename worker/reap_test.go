@@ -67,7 +67,7 @@ func TestReapsItsOwnLeases(t *testing.T) {
 		calls := s.tap.takeCalls()
 		want(t, "store calls", calls[:2], []string{"reap mail", "extend a"})
 		s.pass(time.Minute)
-		want(t, "events", s.seen(EventReaped, EventLost, EventAcked), []string{"reaped a", "acked a"})
+		want(t, "events", s.seen(EventReaped, EventLost, EventCompleted), []string{"reaped a", "completed a"})
 		w.wantStop()
 	})
 }
@@ -126,7 +126,7 @@ func TestLongReapDelaysNothing(t *testing.T) {
 		}
 		w := s.start(Options{}, workFor(70*time.Second))
 		s.pass(141 * time.Second)
-		want(t, "events", s.seen(EventAcked, EventLost, eventJumped), []string{"acked a", "acked b"})
+		want(t, "events", s.seen(EventCompleted, EventLost, eventJumped), []string{"completed a", "completed b"})
 		want(t, "renewals", len(s.seen(eventRenewed)), 6)
 		want(t, "reaps", len(s.noted()), 1)
 		w.wantStop()

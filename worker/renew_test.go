@@ -41,7 +41,7 @@ func TestRenewalRefusedByOne(t *testing.T) {
 		want(t, "store calls", s.tap.takeCalls(), []string{"extend a, extend b, extend c", "extend a, extend c", "claim mail 1", "wait mail"})
 		s.pass(30 * time.Second)
 		want(t, "events of the lost job", s.seen(EventLost, eventDropped), []string{"lost b", "dropped b"})
-		want(t, "other jobs", len(s.seen(EventAcked)), 2)
+		want(t, "other jobs", len(s.seen(EventCompleted)), 2)
 		w.wantStop()
 	})
 }
@@ -85,7 +85,7 @@ func TestRenewalFailsForAWhile(t *testing.T) {
 		for _, kind := range []EventKind{EventReaped, EventLost} { // it did not reap its own
 			want(t, string(kind), s.seen(kind), []string(nil))
 		}
-		want(t, "final state", s.seen(EventAcked), []string{"acked a"})
+		want(t, "final state", s.seen(EventCompleted), []string{"completed a"})
 		if n := len(s.seen(EventStoreFailed)); n < 8 || n > 14 {
 			t.Errorf("%d failures reported in 100 s, want about 10 because of the backoff", n)
 		}
@@ -105,9 +105,9 @@ func TestRenewalsDoNotStarveSettlements(t *testing.T) {
 			return sleep(ctx, 10*time.Minute)
 		})
 		s.pass(3 * time.Minute)
-		want(t, "settled", s.seen(EventAcked), []string{"acked short"})
+		want(t, "settled", s.seen(EventCompleted), []string{"completed short"})
 		s.pass(10 * time.Minute)
-		want(t, "finally settled", s.seen(EventAcked, EventLost), []string{"acked short", "acked long"})
+		want(t, "finally settled", s.seen(EventCompleted, EventLost), []string{"completed short", "completed long"})
 		s.tap.heal()
 		w.wantStop()
 	})
@@ -150,7 +150,7 @@ func TestUnsettledJobIsRenewed(t *testing.T) {
 		s.pass(3 * time.Minute)
 		s.tap.heal()
 		s.pass(time.Minute)
-		want(t, "events", s.seen(EventReaped, EventLost, EventAcked), []string{"acked a"})
+		want(t, "events", s.seen(EventReaped, EventLost, EventCompleted), []string{"completed a"})
 		w.wantStop()
 		s.wantCounters("claimed 1, completed 1")
 	})
@@ -177,7 +177,7 @@ func TestRenewalResolvesUncertainSettlement(t *testing.T) {
 		}
 		w := s.start(Options{}, succeed)
 		s.pass(30 * time.Second)
-		want(t, "events", s.seen(EventLost, EventAcked), []string{"acked a"})
+		want(t, "events", s.seen(EventLost, EventCompleted), []string{"completed a"})
 		w.wantStop()
 	})
 }

@@ -52,7 +52,7 @@ func TestResultOnAFullDiskDelaysOnlyItsMessage(t *testing.T) {
 		})
 		s.pass(2 * time.Second)
 		s.tap.heal()
-		want(t, "while full", s.seen(EventAcked), []string{"acked plain"})
+		want(t, "while full", s.seen(EventCompleted), []string{"completed plain"})
 		s.pass(time.Minute)
 		w.wantStop()
 		s.wantCounters("claimed 2, completed 2")

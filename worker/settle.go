@@ -50,21 +50,15 @@ func (s *settler) settled(m *claim, r queue.Returned) {
 		return
 	}
 	v := m.verdict
-	e := eventFor(EventAcked, m)
+	e := eventFor(EventCompleted, m)
 	e.Action = v.action
 	e.Elapsed = m.elapsed
 	e.Err = v.err
 	e.Delay = m.delay
 	switch v.action {
-	case ActionDiscard:
-		e.Kind = EventDiscarded
-	case ActionSnooze:
-		e.Kind = EventSnoozed
-	case ActionPause:
-		e.Kind = EventPaused
 	case ActionUnhandled:
 		e.Kind = EventUnhandled
-	case ActionRelease:
+	case ActionRelease, ActionSnooze, ActionPause:
 		e.Kind = EventReleased
 	case ActionRetry, ActionFail:
 		e.Kind = EventRetried
@@ -76,7 +70,6 @@ func (s *settler) settled(m *claim, r queue.Returned) {
 		e.Delay = 0
 	}
 	if r.Expired {
-		e.Kind = EventExpired
 		e.Delay = 0
 	}
 	if r.Cancelled || m.cancelling && !v.acks() { // r is empty after an uncertain commit
@@ -85,6 +78,9 @@ func (s *settler) settled(m *claim, r queue.Returned) {
 		e.Delay = 0
 	}
 	s.events.emit(e, v.line())
+	if r.Expired {
+		s.events.emit(eventFor(EventExpired, m), "")
+	}
 	s.slots.forget(m)
 }
 

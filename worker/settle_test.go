@@ -43,7 +43,7 @@ func TestUpdateRefusedByOneStaleClaim(t *testing.T) {
 		synctest.Wait()
 		calls := slices.DeleteFunc(s.tap.takeCalls(), func(call string) bool { return call == "wait mail" })
 		want(t, "store calls", calls, []string{"ack b, ack c, ack d, claim mail 4", "ack b, ack d, claim mail 4"})
-		want(t, "events", s.seen(), []string{"acked a", "lost c", "acked b", "acked d"})
+		want(t, "events", s.seen(), []string{"completed a", "lost c", "completed b", "completed d"})
 		want(t, "the lost result", s.event(EventLost).Action, ActionAck)
 		if err := s.store.Ack(t.Context(), taken); err != nil {
 			t.Error(err)
@@ -208,7 +208,7 @@ func TestUnexpectedRefusal(t *testing.T) {
 		}
 		w := s.start(Options{Concurrency: 2, StoreFailures: 4}, succeed)
 		s.pass(10 * time.Second)
-		want(t, "events", s.seen(EventAcked, EventLost), []string{"acked b", "acked c", "lost odd"})
+		want(t, "events", s.seen(EventCompleted, EventLost), []string{"completed b", "completed c", "lost odd"})
 		want(t, "why", s.event(EventLost).Err, errDisk)
 		want(t, "reported before", len(s.seen(EventStoreFailed)), 3)
 		w.wantStop()
@@ -246,7 +246,7 @@ func TestReapingNeverGivesUp(t *testing.T) {
 		s.pass(time.Second)
 		s.enqueue("a")
 		s.pass(5 * time.Minute)
-		want(t, "events", s.seen(EventAcked), []string{"acked a"})
+		want(t, "events", s.seen(EventCompleted), []string{"completed a"})
 		last := s.events[len(s.events)-1]
 		want(t, "last failure", fmt.Sprint(last.Kind, " ", last.Op, " ", last.Delay), "store failed reap 15s")
 		if n := last.Count; n < 10 || n > 40 {

@@ -19,7 +19,7 @@ func TestDrainLetsHandlersFinish(t *testing.T) {
 		s.tap.takeCalls()
 		w.wantStop()
 		want(t, "took", s.at(), 15*time.Second)
-		want(t, "events", len(s.seen(EventAcked)), 2)
+		want(t, "events", len(s.seen(EventCompleted)), 2)
 		for _, call := range s.tap.takeCalls() {
 			if strings.Contains(call, "claim") || strings.Contains(call, "reap") {
 				t.Errorf("call %q while draining", call)
@@ -54,7 +54,7 @@ func TestDrainEnds(t *testing.T) {
 			<-ctx.Done()
 			time.Sleep(900 * time.Millisecond)
 			return nil
-		}, 20900 * time.Millisecond, []string{"draining", "acked a"}},
+		}, 20900 * time.Millisecond, []string{"draining", "completed a"}},
 		{"a handler that ignores cancellation", func(ctx context.Context, _ *Job[string]) error {
 			<-unblock
 			return nil
@@ -144,7 +144,7 @@ func TestDrainDuringAClaim(t *testing.T) {
 		close(known)
 		s.pass(2 * time.Second)
 		w.wantStop()
-		want(t, "events", s.seen(), []string{"draining", "acked a", "released b"})
+		want(t, "events", s.seen(), []string{"draining", "completed a", "released b"})
 		s.wantCounters("claimed 2, completed 1, released 1")
 	})
 }
@@ -169,7 +169,7 @@ func TestFinalAckIsNotCancelled(t *testing.T) {
 		s.pass(2 * time.Second)
 		w.wantStop()
 		want(t, "store calls", s.tap.takeCalls(), []string{"reap mail", "claim mail 1", "ack a, claim mail 1", "ack a"})
-		want(t, "events", s.seen(), []string{"draining", "acked a"})
+		want(t, "events", s.seen(), []string{"draining", "completed a"})
 	})
 }
 

@@ -75,7 +75,7 @@ func TestManyMessages(t *testing.T) {
 		if c.Claimed != c.Completed+c.Retried || c.Retried == 0 || polls < 100 {
 			t.Errorf("counters %+v after %d polls", c, polls)
 		}
-		want(t, "events", fmt.Sprint(len(s.seen(EventAcked)), len(s.seen(EventRetried)), len(s.seen(EventLost, EventStuck, EventReaped))),
+		want(t, "events", fmt.Sprint(len(s.seen(EventCompleted)), len(s.seen(EventRetried)), len(s.seen(EventLost, EventStuck, EventReaped))),
 			fmt.Sprint(messages, c.Retried, 0))
 	})
 }

@@ -281,7 +281,7 @@ func TestStepWhoseSaveFails(t *testing.T) {
 				w.wantStop()
 				want(t, "steps run", len(s.noted()), c.firstRuns+1)
 				want(t, "retries", len(s.seen(EventRetried)), c.retries)
-				want(t, "acks", len(s.seen(EventAcked)), 1)
+				want(t, "acks", len(s.seen(EventCompleted)), 1)
 			})
 		})
 	}

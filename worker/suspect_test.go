@@ -246,7 +246,7 @@ func TestSuspectIgnoresStuckHandlers(t *testing.T) {
 		synctest.Wait()
 		s.addSuspect("suspect", 9)
 		s.pass(time.Second + rules.DefaultGrace)
-		want(t, "events", s.seen(EventStuck, EventAcked), []string{"stuck stuck", "acked suspect"})
+		want(t, "events", s.seen(EventStuck, EventCompleted), []string{"stuck stuck", "completed suspect"})
 		close(free)
 		w.wantStop()
 	})
@@ -259,6 +259,6 @@ func TestSnoozingSuspectRunsAloneOnce(t *testing.T) {
 		w := s.start(Options{Concurrency: 2}, func(context.Context, *Job[string]) error { return Snooze(time.Minute) })
 		s.pass(150 * time.Second)
 		w.wantStop()
-		want(t, "events", s.seen(eventAlone, EventSnoozed), []string{"alone a", "snoozed a", "snoozed a", "snoozed a"})
+		want(t, "events", s.seen(eventAlone, EventReleased), []string{"alone a", "released a", "released a", "released a"})
 	})
 }

@@ -48,7 +48,7 @@ func TestTwoCommitsForEachMessageOnDisk(t *testing.T) {
 	err = worker.Run(ctx, q, func(_ context.Context, m *worker.Job[int]) error { return produce(m.Value + 1) }, worker.Options{
 		Logger: slog.New(slog.DiscardHandler),
 		Observe: func(e worker.Event) {
-			if e.Kind == worker.EventAcked {
+			if e.Kind == worker.EventCompleted {
 				if st, err := store.Status(context.Background(), queue.StatusOptions{}); err != nil || st.Complete() {
 					cancel()
 				}

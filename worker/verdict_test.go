@@ -40,7 +40,7 @@ var handlerResults = []struct {
 	event  EventKind
 	cause  string // expected substring; empty: compare with want.Error
 }{
-	{name: "nil", h: func() error { return nil }, want: Settlement{Action: ActionAck}, event: EventAcked},
+	{name: "nil", h: func() error { return nil }, want: Settlement{Action: ActionAck}, event: EventCompleted},
 	{name: "any error", h: func() error { return errFlaky },
 		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second, Error: "no answer from the server"}, event: EventRetried},
 	{name: "a third failure", h: func() error { return errFlaky }, before: 2,
@@ -58,17 +58,17 @@ var handlerResults = []struct {
 	{name: "RetryAfter a negative time, without a reason", h: func() error { return RetryAfter(-time.Second, nil) },
 		want: Settlement{Action: ActionRetry, Error: "no reason given"}, event: EventRetried},
 	{name: "Snooze", h: func() error { return Snooze(time.Hour) },
-		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Error: "snoozed for 1h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Error: "snoozed for 1h0m0s"}, event: EventReleased},
 	{name: "Snooze at the cap of failures", h: func() error { return Snooze(time.Hour) }, before: 19,
-		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Error: "snoozed for 1h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Error: "snoozed for 1h0m0s"}, event: EventReleased},
 	{name: "Snooze beyond the maximum delay", h: func() error { return Snooze(1<<63 - 1) },
-		want: Settlement{Action: ActionSnooze, DelayMin: rules.MaxLease, DelayMax: rules.MaxLease, Error: "snoozed for 876000h0m0s"}, event: EventSnoozed},
+		want: Settlement{Action: ActionSnooze, DelayMin: rules.MaxLease, DelayMax: rules.MaxLease, Error: "snoozed for 876000h0m0s"}, event: EventReleased},
 	{name: "Fail", h: func() error { return Fail(errFlaky) },
 		want: Settlement{Action: ActionFail, Error: "no answer from the server"}, event: EventFailed},
 	{name: "Fail without a reason", h: func() error { return Fail(nil) },
 		want: Settlement{Action: ActionFail, Error: "no reason given"}, event: EventFailed},
 	{name: "Discard", h: func() error { return Discard("too old") },
-		want: Settlement{Action: ActionDiscard, Error: "discarded: too old"}, event: EventDiscarded},
+		want: Settlement{Action: ActionDiscard, Error: "discarded: too old"}, event: EventCompleted},
 	{name: "a wrapped directive", h: func() error { return fmt.Errorf("send: %w", Fail(errFlaky)) },
 		want: Settlement{Action: ActionFail, Error: "send: no answer from the server"}, event: EventFailed},
 	{name: "Snooze joined with an error", h: func() error { return errors.Join(errFlaky, Snooze(time.Minute)) },
@@ -76,7 +76,7 @@ var handlerResults = []struct {
 	{name: "Discard joined with an error", h: func() error { return fmt.Errorf("send: %w", errors.Join(Discard("old"), errFlaky)) },
 		want: Settlement{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
 	{name: "Discard joined with nil", h: func() error { return errors.Join(nil, Discard("old")) },
-		want: Settlement{Action: ActionDiscard}, event: EventDiscarded, cause: "old"},
+		want: Settlement{Action: ActionDiscard}, event: EventCompleted, cause: "old"},
 	{name: "Fail joined with others", h: func() error { return fmt.Errorf("%w, %w, %w", Discard("old"), errFlaky, Fail(nil)) },
 		want: Settlement{Action: ActionFail}, event: EventFailed, cause: "no answer"},
 	{name: "nested directives", h: func() error { return RetryAfter(time.Second, Fail(errFlaky)) },
@@ -151,7 +151,7 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 		t.Errorf("%d calls at once, want one", calls)
 	}
 	w.wantStop()
-	want(t, "follow-up enqueued", len(s.pendingFollowUps()) > 0, kind == EventAcked)
+	want(t, "follow-up enqueued", len(s.pendingFollowUps()) > 0, s.events[1].Action == ActionAck)
 	e := s.events[1]
 	if tried.Panicked {
 		want(t, "event before", e.Kind, EventPanicked)
@@ -159,7 +159,7 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 	}
 	want(t, "event", e.Kind, kind)
 	want(t, "action reported", e.Action, tried.Action)
-	if kind == EventRetried || kind == EventSnoozed {
+	if kind == EventRetried || kind == EventReleased {
 		want(t, "delay", e.Delay, tried.DelayMax) // the fixture picks the maximum
 	}
 	text := ""

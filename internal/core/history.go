@@ -26,8 +26,8 @@ type Attempt struct {
 	Error     string `json:"error,omitzero"`
 }
 
-// snoozed is the Attempt.Ended of a release with a delay. The other values are
-// those of Message.Returned and the states of an outcome.
+// snoozed is the Attempt.Ended of a release with a delay, which the API reports
+// as released. The other values are those of queue.AttemptEnd.
 const snoozed = "snoozed"
 
 // reapErrors holds the Attempt.Error for each cause of a reap.
@@ -138,9 +138,13 @@ func (q *queueTx) history(m *Message) (out []queue.Attempt) {
 		list = q.attempts(m)
 	}
 	for _, a := range list {
+		ended := queue.AttemptEnd(a.Ended)
+		if a.Ended == snoozed {
+			ended = queue.AttemptReleased
+		}
 		out = append(out, queue.Attempt{
 			Number: a.Number, StartedAt: optionalTime(a.StartedAt), Duration: time.Duration(a.Millis) * time.Millisecond,
-			Worker: a.Worker, Ended: a.Ended, Error: a.Error,
+			Worker: a.Worker, Ended: ended, Delayed: a.Ended == snoozed, Error: a.Error,
 		})
 	}
 	return out

@@ -20,7 +20,7 @@ type Entry struct {
 	Key          string     `json:"key,omitempty"`
 	Group        string     `json:"group,omitempty"`
 	Attempts     uint64     `json:"attempts"`
-	Uncounted    uint64     `json:"uncounted"`
+	Uncounted    uint64     `json:"uncounted" doc:"attempts that were released or unhandled, or came before a reprocess"`
 	Expiries     uint64     `json:"expiries"`
 	Error        string     `json:"error,omitempty"`
 	PayloadBytes int64      `json:"payload_bytes"`
@@ -64,7 +64,8 @@ type Attempt struct {
 	StartedAt  time.Time `json:"started_at"`
 	DurationMS int64     `json:"duration_ms" doc:"0 while it runs"`
 	Worker     string    `json:"worker,omitempty" doc:"the label that the worker gave in its claim"`
-	Ended      string    `json:"ended,omitempty" enum:"AttemptEnd" doc:"completed, retried, failed, cancelled, reaped, released, snoozed or unhandled; omitted while it runs"`
+	Ended      string    `json:"ended,omitempty" enum:"AttemptEnd" doc:"completed, retried, failed, cancelled, reaped, released or unhandled; omitted while it runs"`
+	Delayed    bool      `json:"delayed,omitempty" doc:"it was released with a delay"`
 	Error      string    `json:"error,omitempty" doc:"the cause of a retry, failure or reap, truncated to 256 bytes"`
 }
 
@@ -87,12 +88,12 @@ func EntryOf(e queue.Entry) Entry {
 		Parent: e.Parent, Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild, Doubtful: e.Doubtful,
 		Damaged:    e.Damaged,
 		Checkpoint: e.Checkpoint, Steps: StepsOf(e.Checkpoint), UncountedExpiries: e.UncountedExpiries,
-		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: e.Returned,
+		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: string(e.Returned),
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),
 	}
 	l.EndedAt = OrNull(e.EndedAt)
 	for _, a := range e.History {
-		l.History = append(l.History, Attempt{a.Number, a.StartedAt.UTC(), a.Duration.Milliseconds(), a.Worker, a.Ended, a.Error})
+		l.History = append(l.History, Attempt{a.Number, a.StartedAt.UTC(), a.Duration.Milliseconds(), a.Worker, string(a.Ended), a.Delayed, a.Error})
 	}
 	if e.Receipt.Store != "" {
 		l.Receipt = e.Receipt.String()

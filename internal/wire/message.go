@@ -112,7 +112,7 @@ type Periodic struct {
 	Zone       string     `json:"zone,omitempty" doc:"IANA time zone; required with cron"`
 	EveryMS    int64      `json:"every_ms,omitempty" doc:"instead of cron: the interval, at least 1,000"`
 	SkipMissed bool       `json:"skip_missed" doc:"drop missed ticks instead of running once for all of them"`
-	KeepAll    bool       `json:"keep_all" doc:"enqueue every tick; by default a tick is skipped while the previous message is unclaimed, released or snoozed"`
+	KeepAll    bool       `json:"keep_all" doc:"enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released"`
 	Message    Template   `json:"message" required:"true" doc:"the payload is limited to 16 KiB. If id is set, ticks are skipped while the previous message is live"`
 	Next       *time.Time `json:"next" doc:"the next tick; ignored in a request"`
 	Skipped    uint64     `json:"skipped" doc:"the ticks skipped because of the previous message; ignored in a request"`

@@ -53,6 +53,7 @@ function Queue:history(m)
       Number = a.Number, StartedAt = a.StartedAt, Duration = (a.Millis or 0) * 1000,
       Worker = a.Worker, Ended = a.Ended, Error = a.Error,
     }
+    if a.Ended == 'snoozed' then out[i].Ended, out[i].Delayed = 'released', true end
   end
   if leased(m) then out[#out + 1] = {Number = m.Attempts, StartedAt = m.Lease.ClaimedAt, Worker = m.Lease.Label} end
   return out

@@ -135,7 +135,7 @@ func (s *fixture) auditEntry(name string, e queue.Entry) {
 		s.Errorf("uncounted attempts and expiries exceed the finished attempts: %s", entryLine(e))
 	case e.FailedName != "" || e.Namespace != "" || !e.FailedAt.IsZero():
 		s.Errorf("a pending or processing message has the fields of a failed one: %s", entryLine(e))
-	case !slices.Contains([]string{"", "reaped", "retried", "released", "unhandled", "reprocessed"}, e.Returned):
+	case !slices.Contains([]queue.ReturnReason{"", "reaped", "retried", "released", "unhandled", "reprocessed"}, e.Returned):
 		s.Errorf("unknown value of Returned: %s", entryLine(e))
 	}
 }

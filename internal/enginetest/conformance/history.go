@@ -22,7 +22,11 @@ var historyCases = []testCase{
 func attemptsOf(e queue.Entry) string {
 	var parts []string
 	for _, a := range e.History {
-		parts = append(parts, strings.TrimSpace(fmt.Sprintf("%d %s %s %s", a.Number, a.Duration, a.Ended, a.Error)))
+		ended := string(a.Ended)
+		if a.Delayed {
+			ended += " with a delay"
+		}
+		parts = append(parts, strings.TrimSpace(fmt.Sprintf("%d %s %s %s", a.Number, a.Duration, ended, a.Error)))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -48,7 +52,7 @@ func historyOfEveryEnding(s *fixture) {
 	s.attempt("")
 	s.Advance(2 * minute)
 	s.fail(s.attempt(""), "502") // takes the lease over
-	const failed = "1 1s retried 501, 2 1s retried, 3 1s released, 4 1s snoozed, 5 1s unhandled, " +
+	const failed = "1 1s retried 501, 2 1s retried, 3 1s released, 4 1s released with a delay, 5 1s unhandled, " +
 		"6 1s reaped an operator ended the lease, 7 1m0s reaped the lease expired, 8 1s failed 502"
 	equal(s, "history", attemptsOf(s.showFailed("a")), failed)
 

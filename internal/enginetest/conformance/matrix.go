@@ -125,7 +125,7 @@ func (s *fixture) messageState(generation string) messageState {
 		for _, es := range all {
 			for _, e := range es {
 				if e.Generation == generation {
-					return messageState{e.State, e.Returned, e.Attempts, e.Uncounted, e.Expiries}
+					return messageState{e.State, string(e.Returned), e.Attempts, e.Uncounted, e.Expiries}
 				}
 			}
 		}

@@ -23,7 +23,7 @@ func stepsResume(t *testing.T, e Engine) {
 	}
 	began := e.Now()
 	o := worker.Options{Concurrency: 1, Observe: func(event worker.Event) {
-		if event.Kind == worker.EventSnoozed {
+		if event.Kind == worker.EventReleased {
 			e.Advance(event.Delay)
 		}
 	}}

@@ -16,6 +16,7 @@ type Attempt struct {
 	StartedAt int64  `json:"at,omitempty"`
 	Millis    int64  `json:"ms,omitempty"`
 	Ended     string `json:"ended,omitempty"`
+	Delayed   bool   `json:"delayed,omitempty"`
 	Error     string `json:"error,omitempty"`
 }
 
@@ -31,6 +32,9 @@ func (x *message) attemptsBefore(n uint64) (list []Attempt) {
 	return slices.DeleteFunc(list, func(a Attempt) bool { return a.Number >= n })
 }
 
+// releasedWithDelay makes endAttempt record a release with Attempt.Delayed.
+const releasedWithDelay = "released with a delay"
+
 // endAttempt records how the last claim of x ended.
 func (m *Model) endAttempt(x *message, how, cause string) {
 	until := m.Now
@@ -39,10 +43,14 @@ func (m *Model) endAttempt(x *message, how, cause string) {
 	}
 	list := x.attemptsBefore(x.attempts)
 	if len(list) == rules.MaxHistory {
-		i := slices.IndexFunc(list, func(a Attempt) bool { return slices.Contains([]string{"released", "snoozed", "unhandled"}, a.Ended) })
+		i := slices.IndexFunc(list, func(a Attempt) bool { return slices.Contains([]string{"released", "unhandled"}, a.Ended) })
 		list = slices.Delete(list, max(i, 0), max(i, 0)+1)
 	}
-	x.history = text(append(list, Attempt{x.attempts, x.claimedAt, max(0, until-x.claimedAt), how, cause}))
+	delayed := how == releasedWithDelay
+	if delayed {
+		how = "released"
+	}
+	x.history = text(append(list, Attempt{x.attempts, x.claimedAt, max(0, until-x.claimedAt), how, delayed, cause}))
 }
 
 // historyOf returns the Entry.History of x.

@@ -84,13 +84,13 @@ func entry(e queue.Entry) (Entry, error) {
 		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key, Group: e.Group,
 		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore), NotAfter: millis(e.NotAfter),
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, Error: errorText(e.Error),
-		Returned: e.Returned, Fence: e.Fence, Deadline: millis(e.Deadline), Overdue: e.Overdue,
+		Returned: string(e.Returned), Fence: e.Fence, Deadline: millis(e.Deadline), Overdue: e.Overdue,
 		Failed: e.FailedName, Space: e.Namespace, EndedAt: millis(e.EndedAt),
 		Priority: e.Priority, Cancelling: e.Cancelling,
 		Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild,
 	}
 	for _, a := range e.History {
-		s.History = append(s.History, Attempt{a.Number, millis(a.StartedAt), a.Duration.Milliseconds(), a.Ended, a.Error})
+		s.History = append(s.History, Attempt{a.Number, millis(a.StartedAt), a.Duration.Milliseconds(), string(a.Ended), a.Delayed, a.Error})
 	}
 	if e.Parent.ID != "" {
 		s.Parent = e.Parent.Queue + " " + e.Parent.ID

@@ -59,7 +59,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 			x.phase = unhandled
 		}
 		if st.Delay > 0 && !st.Unhandled {
-			m.endAttempt(x, "snoozed", "")
+			m.endAttempt(x, releasedWithDelay, "")
 		} else {
 			m.endAttempt(x, string(x.phase), "")
 		}

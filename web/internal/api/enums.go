@@ -12,7 +12,7 @@ import (
 // enums lists the values of the string fields that have a tag such as
 // enum:"State". A test compares the lists with the constants that they repeat.
 var enums = map[string][]string{
-	"AttemptEnd": {"completed", "retried", "failed", "cancelled", "reaped", "released", "snoozed", "unhandled"},
+	"AttemptEnd": {"completed", "retried", "failed", "cancelled", "reaped", "released", "unhandled"},
 	"BlockerReason": {
 		"expired", "generation", "children", "unhandled_kind", "backoff", "schedule", "key", "import", "paused",
 		"concurrency", "rate", "group_paused", "group_concurrency", "group_rate", "priority", "workers",

@@ -53,7 +53,7 @@ func TestMachineInterface(t *testing.T) {
 	}
 	taken := clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", "one", "--json"))
 	s.Refused(clierr.ExitRefused, "stale", "fail", c.Receipt, "--error", "late")
-	if got := s.Must("ack", taken.Receipt, "--json"); got != fmt.Sprintf(`{"receipt":"%s","queue":"chat","id":"one","result":"acked"}`+"\n", taken.Receipt) {
+	if got := s.Must("ack", taken.Receipt, "--json"); got != fmt.Sprintf(`{"receipt":"%s","queue":"chat","id":"one","result":"completed"}`+"\n", taken.Receipt) {
 		t.Errorf("ack: %s", got)
 	}
 	s.Refused(clierr.ExitRefused, "gone", "ack", taken.Receipt)

@@ -122,7 +122,7 @@ func chaosWorker(args []string) error {
 		Logger: slog.New(slog.DiscardHandler),
 		Observe: func(e worker.Event) {
 			switch e.Kind {
-			case worker.EventAcked, worker.EventFailed, worker.EventLost:
+			case worker.EventCompleted, worker.EventFailed, worker.EventLost:
 				fmt.Println(e.Kind, e.ID)
 			}
 		},

@@ -52,7 +52,7 @@ func killableWorker(args []string) error {
 	}, worker.Options{
 		Concurrency: 4, Lease: longLease, ReapEvery: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 		Observe: func(e worker.Event) {
-			if e.Kind == worker.EventAcked {
+			if e.Kind == worker.EventCompleted {
 				fmt.Println("acked", e.ID)
 			}
 		},

@@ -32,9 +32,9 @@ also available from "holdfast outcome".`,
 			if err := cmp.Or(session.NotEmpty(cmd.Flags(), "result"), validate.Result([]byte(result))); err != nil {
 				return err
 			}
-			return eachReceipt(sess, cmd, args, "acked", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
+			return eachReceipt(sess, cmd, args, "completed", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 				_, err := ops.Apply(ctx, s, queue.AckChange{Receipt: r, Result: []byte(result)})
-				return func() { printSettled(sess, r, "acked", queue.Returned{}) }, err
+				return func() { printSettled(sess, r, "completed", queue.Returned{}) }, err
 			})
 		},
 	}

@@ -77,7 +77,7 @@ func TestReapedReceiptIsValidUntilTheNextClaim(t *testing.T) {
 		result string
 		left   string // the state afterwards; empty: gone
 	}{
-		"ack":     {[]string{"ack"}, "acked", ""},
+		"ack":     {[]string{"ack"}, "completed", ""},
 		"retry":   {[]string{"retry", "--delay=0s", "--error", "late"}, "retried", "ready"},
 		"release": {[]string{"release"}, "released", "ready"},
 		"fail":    {[]string{"fail", "--error", "late"}, "failed", ""},

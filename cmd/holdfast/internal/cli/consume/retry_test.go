@@ -52,7 +52,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	if e := s.Entry("chat"); e.Uncounted != 3 || e.Attempts != 3 || e.Error != "no answer 3" || e.Returned != "reprocessed" || e.State != "ready" {
 		t.Errorf("reprocessed: %+v", e)
 	}
-	if text := s.Must("show", "chat", "m"); !strings.Contains(text, "3 uncounted") {
+	if text := s.Must("show", "chat", "m"); !strings.Contains(text, "3 released or reprocessed") {
 		t.Errorf("show: %q", text)
 	}
 	// The other m stays failed while this one is live.

@@ -25,15 +25,15 @@ func EntryLineOf(e queue.Entry, confirmed bool) EntryLine {
 	return EntryLine{wire.EntryOf(e), confirmed}
 }
 
-// AttemptsText formats a message's attempts, uncounted attempts and lease
-// expiries.
+// AttemptsText formats a message's attempts, and notes those that do not count
+// as failures.
 func AttemptsText(e queue.Entry) string {
 	var notes []string
 	if e.Uncounted > 0 {
-		notes = append(notes, fmt.Sprintf("%d uncounted", e.Uncounted))
+		notes = append(notes, fmt.Sprintf("%d released or reprocessed", e.Uncounted))
 	}
 	if e.Expiries > 0 {
-		notes = append(notes, fmt.Sprintf("%d expired", e.Expiries))
+		notes = append(notes, fmt.Sprintf("%d reaped", e.Expiries))
 	}
 	if e.UncountedExpiries > 0 {
 		notes = append(notes, fmt.Sprintf("%d of them since the last checkpoint", e.Expiries-e.UncountedExpiries))

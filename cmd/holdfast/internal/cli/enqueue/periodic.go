@@ -48,7 +48,7 @@ enqueues it when it is due. Setting the same schedule again does not change the
 next run.
 
 After downtime, one message is enqueued for all the missed runs. A run is
-skipped while the previous message is unclaimed, released or snoozed, unless you
+skipped while the previous message is unclaimed or released, unless you
 give --keep-all. With --id, it is skipped until that message has finished.
 
 In a cron expression, the day of month L is the last day: '0 18 L * *'.`,

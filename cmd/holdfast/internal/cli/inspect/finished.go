@@ -44,6 +44,9 @@ func printHistory(sess *session.Session, history []queue.Attempt) {
 		if a.Ended != "" {
 			text = fmt.Sprintf("%s after %s", a.Ended, a.Duration)
 		}
+		if a.Delayed {
+			text += ", with a delay"
+		}
 		if a.Worker != "" {
 			text += " (" + a.Worker + ")"
 		}

@@ -48,8 +48,8 @@ With --state finished, --since or --until, list the messages that have ended,
 newest first; QUEUE is then optional. Failed ones are kept until they are purged,
 and others for their retention: see "holdfast set --help".
 
-ATTEMPTS counts every claim, and notes those that were not failures: uncounted
-(released or reprocessed) and expired (the lease ended). RECEIPT is a short
+ATTEMPTS counts every claim, and notes those that were not failures: released
+or reprocessed, and reaped (the lease ended). RECEIPT is a short
 receipt that you can pass to commands such as ack and release.`,
 		Example: `  holdfast ls mail
   holdfast ls mail --state scheduled --limit 20

@@ -5,14 +5,13 @@ import { Badge, Time } from "./text.js";
 const attemptsShown = 4;
 const stepsShown = 4;
 
-// The colour and the words for the ways in which an attempt can end.
-const endings = {
-  completed: ["completed", "completed"],
-  failed: ["failed", "failed"],
-  retried: ["warning", "retried"],
-  reaped: ["warning", "lease expired"],
-  snoozed: ["scheduled", "snoozed"],
-  unhandled: ["blocked", "no handler"],
+// The colour for each way in which an attempt can end.
+const tones = {
+  completed: "completed",
+  failed: "failed",
+  retried: "warning",
+  reaped: "warning",
+  released: "scheduled",
 };
 
 const Step = ({ step: { name, finished_at, sleep_until } }) => html`
@@ -47,8 +46,8 @@ function Steps({ steps }) {
 
 function Attempt({ attempt, steps }) {
   const { started_at, duration_ms, worker, ended, error } = attempt;
-  const [tone, text] = ended ? (endings[ended] ?? ["blocked", ended]) : ["processing", "running"];
-  const facts = [dateTime(started_at), ended && `took ${roughDuration(duration_ms)}`, worker];
+  const [tone, text] = ended ? [tones[ended] ?? "blocked", ended] : ["processing", "running"];
+  const facts = [dateTime(started_at), ended && `took ${roughDuration(duration_ms)}`, attempt.delayed && "with a delay", worker];
   return html`
     <li class=${tone}>
       <div class="labels">

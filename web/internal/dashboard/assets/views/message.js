@@ -60,7 +60,7 @@ function factsOf(message) {
         <a href=${link("messages", { queue, key: entry.key })}>${entry.key}</a>
       `,
     Priority: entry.priority,
-    Attempts: entry.uncounted ? `${entry.attempts} (${entry.uncounted} uncounted)` : entry.attempts,
+    Attempts: entry.uncounted ? `${entry.attempts} (${entry.uncounted} released or reprocessed)` : entry.attempts,
     "Lease expiries": entry.expiries || null,
     "Last event": entry.returned,
     Children:
