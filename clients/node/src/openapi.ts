@@ -695,9 +695,11 @@ export interface components {
             result?: unknown;
         };
         Attempt: {
+            /** @description it was released with a delay */
+            delayed?: boolean;
             /** @description 0 while it runs */
             duration_ms: number;
-            /** @description completed, retried, failed, cancelled, reaped, released, snoozed or unhandled; omitted while it runs */
+            /** @description completed, retried, failed, cancelled, reaped, released or unhandled; omitted while it runs */
             ended?: components["schemas"]["AttemptEnd"];
             /** @description the cause of a retry, failure or reap, truncated to 256 bytes */
             error?: string;
@@ -709,7 +711,7 @@ export interface components {
             worker?: string;
         };
         /** @enum {string} */
-        AttemptEnd: "completed" | "retried" | "failed" | "cancelled" | "reaped" | "released" | "snoozed" | "unhandled";
+        AttemptEnd: "completed" | "retried" | "failed" | "cancelled" | "reaped" | "released" | "unhandled";
         Blocker: {
             /** @description the message that it waits for */
             message?: components["schemas"]["Ref"];
@@ -836,6 +838,7 @@ export interface components {
             deadline: string | null;
             /** Format: date-time */
             enqueued_at: string;
+            error?: string;
             /** @description earlier attempts whose lease expired */
             expiries: number;
             /** @description earlier attempts that counted as failures */
@@ -850,7 +853,6 @@ export interface components {
             id: string;
             key?: string;
             kind?: string;
-            error?: string;
             /**
              * Format: date-time
              * @description the time from which the attempt must not start
@@ -939,6 +941,7 @@ export interface components {
              */
             ended_at?: string;
             enqueued_at: string | null;
+            error?: string;
             expiries: number;
             /** Format: date-time */
             failed_at?: string;
@@ -956,7 +959,6 @@ export interface components {
             kind?: string;
             /** @description the label that the worker gave in its claim */
             label?: string;
-            error?: string;
             live_children?: number;
             /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;
@@ -985,6 +987,7 @@ export interface components {
             state: components["schemas"]["State"];
             /** @description the finished steps that the checkpoint records, in the order in which they finished */
             steps?: components["schemas"]["Step"][];
+            /** @description attempts that were released or unhandled, or came before a reprocess */
             uncounted: number;
             /** @description expiries before the checkpoint last changed */
             uncounted_expiries?: number;
@@ -1015,7 +1018,7 @@ export interface components {
             uncertain?: boolean;
         };
         /** @enum {string} */
-        ErrorCode: "bad_request" | "body_too_large" | "cancelled" | "child_lost" | "closed" | "corrupt" | "cross_origin" | "damaged" | "denied" | "doubtful" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "invalid" | "invalid_name" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "lost" | "media_type" | "method" | "migrated" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "queue_full" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
+        ErrorCode: "cancelled" | "child_lost" | "closed" | "corrupt" | "damaged" | "denied" | "doubtful" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "invalid" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "media_type" | "method" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "queue_full" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
         ExtendIn: {
             /** @description the new length of the lease, counted from now, up to 24 hours */
             lease_ms: number;
@@ -1033,7 +1036,7 @@ export interface components {
             /** @description the failed name; default: the ID */
             as?: string;
             /** @description the error text; truncated to 1 KiB */
-            cause?: string;
+            error?: string;
             /** @description the receipt from the claim */
             receipt: string;
         };
@@ -1201,7 +1204,8 @@ export interface components {
              */
             ended_at?: string;
             enqueued_at: string | null;
-            /** @description the line of error that says what went wrong */
+            error?: string;
+            /** @description the line of the error that says what went wrong */
             error_headline?: string;
             expiries: number;
             /** Format: date-time */
@@ -1220,7 +1224,6 @@ export interface components {
             kind?: string;
             /** @description the label that the worker gave in its claim */
             label?: string;
-            error?: string;
             live_children?: number;
             /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;
@@ -1249,6 +1252,7 @@ export interface components {
             state: components["schemas"]["State"];
             /** @description the finished steps that the checkpoint records, in the order in which they finished */
             steps?: components["schemas"]["Step"][];
+            /** @description attempts that were released or unhandled, or came before a reprocess */
             uncounted: number;
             /** @description expiries before the checkpoint last changed */
             uncounted_expiries?: number;
@@ -1384,7 +1388,7 @@ export interface components {
             cron?: string;
             /** @description instead of cron: the interval, at least 1,000 */
             every_ms?: number;
-            /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed, released or snoozed */
+            /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released */
             keep_all: boolean;
             /** @description of that message, without its result; unknown if it has ended and is not retained; ignored in a request */
             last_outcome?: components["schemas"]["Outcome"];
@@ -1412,7 +1416,7 @@ export interface components {
             cron?: string;
             /** @description instead of cron: the interval, at least 1,000 */
             every_ms?: number;
-            /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed, released or snoozed */
+            /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released */
             keep_all?: boolean;
             /** @description of that message, without its result; unknown if it has ended and is not retained; ignored in a request */
             last_outcome?: components["schemas"]["OutcomeIn"] | null;
@@ -1571,10 +1575,10 @@ export interface components {
             queue: string;
         };
         RetryIn: {
-            /** @description the error text; truncated to 1 KiB */
-            cause?: string;
             /** @description the delay before the next attempt; default: a random delay of up to 2 s, doubling with each failure to 1 h */
             delay_ms?: number | null;
+            /** @description the error text; truncated to 1 KiB */
+            error?: string;
             /** @description fail the message once this many attempts have failed; default: 20 */
             max_failures?: number;
             /** @description the receipt from the claim */
@@ -1688,6 +1692,7 @@ export interface components {
              */
             ended_at?: string;
             enqueued_at: string | null;
+            error?: string;
             expiries: number;
             /** Format: date-time */
             failed_at?: string;
@@ -1705,7 +1710,6 @@ export interface components {
             kind?: string;
             /** @description the label that the worker gave in its claim */
             label?: string;
-            error?: string;
             live_children?: number;
             /** @description a required child expired, or was cancelled or purged */
             lost_child?: boolean;
@@ -1738,6 +1742,7 @@ export interface components {
             state: components["schemas"]["State"];
             /** @description the finished steps that the checkpoint records, in the order in which they finished */
             steps?: components["schemas"]["Step"][];
+            /** @description attempts that were released or unhandled, or came before a reprocess */
             uncounted: number;
             /** @description expiries before the checkpoint last changed */
             uncounted_expiries?: number;
