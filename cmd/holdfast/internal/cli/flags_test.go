@@ -21,7 +21,6 @@ var glossary = map[string]struct {
 	"all":           {"", "", "select every failed message", ""},
 	"after":         {"", "CURSOR", "continue a listing", "cursor"},
 	"all-stopped":   {"", "", "confirm that no other program uses the source or store", "stopped i-have-stopped-old-programs"},
-	"cause":         {"", "TEXT", "the same as --error", ""},
 	"collect-every": {"", "DURATION", "free disk space at this interval", ""},
 	"concurrency":   {"c", "N", "do this many things at once", "workers parallel jobs"},
 	"damaged":       {"", "", "select messages with a damaged payload", ""},

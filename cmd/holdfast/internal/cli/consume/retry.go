@@ -60,9 +60,7 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 	return cmd
 }
 
-// errorFlag adds --error and its alias --cause.
+// errorFlag adds --error.
 func errorFlag(cmd *cobra.Command, text *string) {
 	cmd.Flags().StringVar(text, "error", "", "the error `TEXT`; the first 1 KiB is kept")
-	cmd.Flags().StringVar(text, "cause", "", "same as --error `TEXT`")
-	cmd.MarkFlagsMutuallyExclusive("cause", "error")
 }
