@@ -176,7 +176,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if got, err := filestore.Of(again).Imports(ctx); err != nil || !slices.Equal(got, imports) || len(got) != 2 {
 		t.Errorf("imports: got %+v, %v; want %+v", got, err, imports)
 	}
-	if got, err := filestore.Of(again).Settings(ctx); err != nil || got.OnDeadOwner != holdfast.AutoRecover {
+	if got, err := filestore.Of(again).Settings(ctx); err != nil || got.OnDeadOwner != filestore.AutoRecover {
 		t.Errorf("settings: %+v, %v", got, err)
 	}
 	for _, receipt := range out {

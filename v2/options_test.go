@@ -92,7 +92,7 @@ func TestOptions(t *testing.T) {
 			if c.o != nil && c.o.OnDeadOwner != "" {
 				want = c.o.OnDeadOwner
 			}
-			if err != nil || set.OnDeadOwner != want {
+			if err != nil || holdfast.DeadOwnerPolicy(set.OnDeadOwner) != want {
 				t.Errorf("settings %+v, %v; want %s", set, err, want)
 			}
 		})

@@ -256,7 +256,7 @@ func TestReadWithDeadOwner(t *testing.T) {
 		{"an unreadable record", strings.Repeat("x", disk.RecordSize), holdfast.Owner{}},
 		{"half a record", string(disk.EncodeOwner(dead)[:100]) + strings.Repeat(" ", disk.RecordSize-101) + "\n", holdfast.Owner{}},
 	} {
-		for _, on := range []string{holdfast.Stop, holdfast.AutoRecover} {
+		for _, on := range []holdfast.DeadOwnerPolicy{holdfast.Stop, holdfast.AutoRecover} {
 			t.Run(c.name+", "+string(on), func(t *testing.T) {
 				d, s := storetest.SimStore(t, &holdfast.Options{OnDeadOwner: on})
 				mustEnqueue(t, s, "mail", small("b"))

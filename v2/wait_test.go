@@ -25,7 +25,7 @@ import (
 // With a dead owner, waits return ErrStaleLock unless the handle is writable and
 // AutoRecover is set.
 func TestWaitWithDeadOwner(t *testing.T) {
-	for _, on := range []string{holdfast.Stop, holdfast.AutoRecover} {
+	for _, on := range []holdfast.DeadOwnerPolicy{holdfast.Stop, holdfast.AutoRecover} {
 		for _, readOnly := range []bool{false, true} {
 			for _, parkedBefore := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s, read only %v, parked %v", on, readOnly, parkedBefore), func(t *testing.T) {
