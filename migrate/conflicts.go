@@ -29,6 +29,7 @@ func (r *migration) checkConflicts(ctx context.Context, m *marker) error {
 	}
 	taken := map[entryKey]bool{}
 	err = eachListed(func(o queue.ListOptions) (queue.Page, error) {
+		o.State = queue.Live
 		return r.store.List(ctx, r.o.Queue, o)
 	}, func(e queue.Entry) {
 		state := v1.EntryPending
@@ -45,9 +46,9 @@ func (r *migration) checkConflicts(ctx context.Context, m *marker) error {
 		if err != nil {
 			return err
 		}
-		space := queue.FailedFilter{Namespace: st.Queues[r.o.Queue].FailedNamespace}
 		err = eachListed(func(o queue.ListOptions) (queue.Page, error) {
-			return r.store.ListFailed(ctx, space, o)
+			o.Namespace = new(st.Queues[r.o.Queue].FailedNamespace)
+			return r.store.List(ctx, "", o)
 		}, func(e queue.Entry) {
 			taken[entryKey{e.FailedName, v1.EntryFailed}] = true
 		})

@@ -16,7 +16,6 @@ import (
 	v1 "example.com/holdfast/v1"
 	v2 "example.com/holdfast/v2"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -42,7 +41,7 @@ func TestImport(t *testing.T) {
 	if got := fmt.Sprint(rep.Delivered, rep.Temps, rep.Strays); got != "[done.delivered] [x.1.2.tmp] [README sym.json ä.json]" {
 		t.Errorf("not imported: %s", got)
 	}
-	page, err := st.List(ctx, "mail", queue.ListOptions{})
+	page, err := st.List(ctx, "mail", queue.ListOptions{State: queue.Live})
 	must(t, err)
 	var order []string
 	for _, e := range page.Entries {
@@ -233,7 +232,7 @@ func TestDuplicateIDs(t *testing.T) {
 		t.Errorf("changed to\n%s", after)
 	}
 	_, err = st.Clear(ctx, "mail", queue.ClearOptions{})
-	must(t, err, byname.Purge(ctx, st, "c", queue.PurgeOptions{}))
+	must(t, err, st.Purge(ctx, queue.Ref{Queue: "mail", ID: "c"}))
 	_, err = Import(ctx, st, s.options())
 	must(t, err)
 	if diff := diffMessages(s.holds(st), s.want); diff != "" {
@@ -325,7 +324,7 @@ func TestManyEntries(t *testing.T) {
 	if last := reports[len(reports)-1]; last != (Progress{Importing, 2000, 2000}) || reports[0].Phase != Checking {
 		t.Errorf("first progress report %+v, last %+v", reports[0], last)
 	}
-	page, err := st.List(context.Background(), "mail", queue.ListOptions{Limit: 10_000})
+	page, err := st.List(context.Background(), "mail", queue.ListOptions{State: queue.Live, Limit: 10_000})
 	must(t, err)
 	if len(page.Entries) != 2000 {
 		t.Errorf("%d messages", len(page.Entries))

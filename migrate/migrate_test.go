@@ -125,25 +125,21 @@ func (s *fixture) holds(st *v2.Store) map[string]string {
 	s.t.Helper()
 	ctx := context.Background()
 	got := map[string]string{}
-	page, err := st.List(ctx, "mail", queue.ListOptions{Limit: 10_000})
+	page, err := st.List(ctx, "mail", queue.ListOptions{State: queue.Live, Limit: 10_000})
 	must(s.t, err)
 	for _, listed := range page.Entries {
 		key := stateOf(listed) + "/" + listed.ID
 		if _, twice := got[key]; twice {
 			s.t.Errorf("%s appears twice", key)
 		}
-		both, err := st.Show(ctx, "mail", listed.ID)
+		shown, err := st.Show(ctx, listed.Ref())
 		must(s.t, err)
-		for _, e := range both {
-			if e.Generation == listed.Generation {
-				got[key] = string(e.Payload)
-			}
-		}
+		got[key] = string(shown.Payload)
 	}
-	failed, err := st.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: 10_000})
+	failed, err := st.List(ctx, "", queue.ListOptions{Namespace: new(""), Limit: 10_000})
 	must(s.t, err)
 	for _, e := range failed.Entries {
-		shown, err := st.LookupFailed(ctx, e.FailedName, queue.FailedFilter{})
+		shown, err := st.Show(ctx, e.Ref())
 		must(s.t, err)
 		got["failed/"+e.FailedName] = string(shown.Payload)
 	}

@@ -70,7 +70,8 @@ var (
 
 // Errors from requesting a message by ID.
 var (
-	// ErrNotFound is returned when the ID is neither pending nor processing.
+	// ErrNotFound is returned when the store has no such message, or by a call
+	// that needs a live message when it has ended.
 	ErrNotFound = errors.New("no such message")
 
 	// ErrLeased is returned by Load when the message, or another one of its key, is
@@ -112,7 +113,7 @@ var (
 	// claim is unchanged; call Fail with another name.
 	ErrFailedExists = errors.New("failed message already exists")
 
-	// ErrNotFailed is returned when no failed message has that ID or name.
+	// ErrNotFailed is returned when no failed message matches a [Ref].
 	ErrNotFailed = errors.New("no such failed message")
 
 	// ErrInFlight is returned by Reprocess when another generation of the ID

@@ -13,6 +13,13 @@ const (
 	Failed     State = "failed"     // kept until it is reprocessed or purged
 )
 
+// Values of ListOptions.State that select several states. No message has them.
+const (
+	Pending  State = "pending"  // ready, scheduled or blocked
+	Live     State = "live"     // pending or processing
+	Finished State = "finished" // completed, failed, cancelled or expired
+)
+
 // An Entry describes one stored message.
 type Entry struct {
 	Queue, ID, Generation string
@@ -65,7 +72,7 @@ type Entry struct {
 	// EndedAt is set on a finished message: one that is no longer live.
 	EndedAt time.Time
 
-	// These are set by Peek, Show, ShowFinished, ShowFailed and LookupFailed.
+	// These are set by Peek and Show.
 	Payload []byte
 	History []Attempt // oldest first, including the running attempt
 
@@ -87,39 +94,45 @@ func (e Entry) Failure() Failure { return Failure{e.Generation, e.Attempts, e.Fa
 // Ref returns the generation that e describes.
 func (e Entry) Ref() Ref { return Ref{e.Queue, e.ID, e.Generation} }
 
-// ListOptions configures List, ListFinished and ListFailed.
+// ListOptions selects the messages that List returns. A message must match every
+// field that is set.
+//
+// A page examines at most 10,000 messages of a queue that do not match. It may
+// therefore be short or empty although more follow, so continue until Page.Next
+// is empty.
 type ListOptions struct {
 	After string // Next of the previous page. Empty: the first page
 	Limit int    // entries per page, at most 10,000. Zero: 100
 
-	// State, Key, Group and Kind select messages. Empty: all. A page examines at
-	// most 10,000 messages that do not match. It may therefore be short or empty
-	// although more follow, so continue until Page.Next is empty.
+	// State is the state of a message, or [Pending], [Live] or [Finished]. Empty:
+	// live and failed messages, or those to which the fields below apply.
 	State State
+
+	ID    string // an ID can have several generations
 	Key   string
 	Group string
 	Kind  string
 
-	// Since and Until select the messages with Since ≤ EndedAt < Until. Only
-	// ListFinished accepts them. Zero: no bound.
+	// Since and Until select the finished messages with Since ≤ EndedAt < Until,
+	// from an index. Zero: no bound.
 	Since, Until time.Time
+
+	// FailedName and Namespace select failed messages, from an index; see
+	// Store.Fail. Without a time range, the result is sorted by failed name.
+	FailedName string
+	Namespace  *string // nil: all namespaces. new(""): the default one
 }
 
-// A Page is a part of a listing. Each page is its own snapshot; a message that
-// moves between two pages may be seen twice or not at all.
+// A Page is a part of a listing. A message that moves while a listing is read
+// may be seen twice or not at all. A page is one snapshot, unless it spans the
+// live messages of several queues, or both live and failed messages.
 type Page struct {
 	Entries   []Entry
 	Next      string // pass as After for the next page. Empty: this was the last
 	Revision  uint64
 	Confirmed bool // as in Status
-}
 
-// FailedFilter selects failed messages.
-type FailedFilter struct {
-	Namespace string // Empty: the default namespace
-	Queue     string // queue of origin, for ListFailed. Empty: all
-
-	// AllNamespaces makes ListFailed ignore Namespace and list every namespace,
-	// in name order.
-	AllNamespaces bool
+	// Hint is set if a listing of finished messages is empty and the queue has no
+	// retention. It says so, with the remedy.
+	Hint string
 }

@@ -265,10 +265,8 @@ type ReapOptions struct {
 
 // ReprocessOptions configures a [ReprocessChange].
 type ReprocessOptions struct {
-	Namespace string // the failed namespace. Empty: the default one
-
-	// Only makes the call return ErrNotFailed if the name now belongs to another
-	// message, or the message has failed again. Zero: no such check.
+	// Only makes the call return ErrNotFailed if the message has failed again since
+	// Entry.Failure returned this value. Zero: no such check.
 	Only Failure
 
 	// WithoutChildren runs a parent although a required child expired, or was
@@ -291,9 +289,7 @@ type ClearOptions struct {
 
 // PurgeOptions configures a [PurgeChange].
 type PurgeOptions struct {
-	Namespace string // the failed namespace. Empty: the default one
-
-	// Only makes the call return ErrNotFailed if the name now belongs to another
-	// message, or the message has failed again. Zero: no such check.
+	// Only makes the call return ErrNotFailed if the message has failed again since
+	// Entry.Failure returned this value. Zero: no such check.
 	Only Failure
 }

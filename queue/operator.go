@@ -25,34 +25,6 @@ type Operator interface {
 	// ListPeriodic returns the periodic messages of a queue, sorted by name.
 	ListPeriodic(ctx context.Context, queue string) ([]Periodic, error)
 
-	// ListFinished returns a page of the messages that have ended, newest first,
-	// of one queue or, if queue is empty, of all. It lists a failed message until
-	// that is reprocessed or purged, and any other for its retention. The state
-	// and the time range come from an index. Errors: *FieldError, ErrInvalid.
-	//
-	// A file store on a full disk retains outcomes but not their messages, so that
-	// draining a queue frees space.
-	ListFinished(ctx context.Context, queue string, o ListOptions) (Page, error)
-
-	// ShowFinished returns a message that ListFinished lists, with its payload
-	// and history, or ErrNotFound. A ref without a generation selects the one that
-	// ended last. Outcome returns its result, and a [ForgetChange] deletes it.
-	ShowFinished(ctx context.Context, ref Ref) (Entry, error)
-
-	// ListFailed returns a page of the index of failed names, sorted by name. To
-	// see what failed when, use ListFinished.
-	ListFailed(ctx context.Context, f FailedFilter, o ListOptions) (Page, error)
-
-	// ShowFailed returns the failed message with a queue and ID, and its payload,
-	// or ErrNotFailed. If the ID has failed several times and ref names no
-	// generation, it selects the latest failure. Unless that message is the
-	// newest with its ID, the call scans the queue's failed messages.
-	ShowFailed(ctx context.Context, ref Ref) (Entry, error)
-
-	// LookupFailed is like ShowFailed, but takes a name in the failed index that
-	// the queues of f.Namespace share; see Fail.
-	LookupFailed(ctx context.Context, failedName string, f FailedFilter) (Entry, error)
-
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps
 	// the last error, the checkpoint, and the due time of a message that was never
@@ -61,14 +33,14 @@ type Operator interface {
 	// Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
 	// ErrDuplicate if another message holds its unique key.
 	//
-	// ref selects the message as in ShowFailed. A [ReprocessChange] selects it by
-	// failed name instead, and has options. Unlike Reprocess, that refuses a
-	// message with Entry.Doubtful by default, so use it to reprocess a whole listing.
+	// A ref without a generation selects the latest failure of the ID, as in Show.
+	// A [ReprocessChange] has options. Unlike Reprocess, it refuses a message with
+	// Entry.Doubtful by default, so use it to reprocess a whole listing.
 	Reprocess(ctx context.Context, ref Ref) error
 
-	// Purge removes a failed message, selected as in ShowFailed, or returns
-	// ErrNotFailed. A [PurgeChange] selects it by failed name instead. Name the
-	// generation before you repeat the call, or it may remove an older failure.
+	// Purge removes a failed message, selected as in Reprocess, or returns
+	// ErrNotFailed. Name the generation before you repeat the call, or it may
+	// remove an older failure.
 	Purge(ctx context.Context, ref Ref) error
 
 	// RunPeriodic enqueues the message of a schedule now, durably, and does not

@@ -80,11 +80,26 @@ type Store interface {
 	// Errors: ErrNotFound.
 	Children(ctx context.Context, parent Ref) ([]Outcome, error)
 
-	// Show returns the live generations of an ID in delivery order, with their
-	// payloads, or ErrNotFound. Entry.Blocker says why a pending one waits.
-	Show(ctx context.Context, queue, id string) ([]Entry, error)
+	// Show returns a message in any state, with its payload and history, or
+	// ErrNotFound. A completed or cancelled message is found only during its
+	// retention, which by default is zero. Entry.Blocker says why a pending message
+	// waits, and Outcome returns the result of a completed one.
+	//
+	// A ref without a generation selects the newest live one, or else the one that
+	// ended last, or else the latest failure. Show never scans the queue, so it may
+	// need the generation of a message that failed under FailOptions.As and whose
+	// ID has ended again since. ListOptions.ID finds every generation.
+	Show(ctx context.Context, ref Ref) (Entry, error)
 
-	// List returns a page of pending and processing messages in enqueue order.
+	// List returns a page of messages in any state, without their payloads, of one
+	// queue or, if queue is empty, of all. With zero options it lists the messages
+	// that are not done: the failed ones, and then the live ones.
+	//
+	// Finished messages come newest first, and live ones by queue and in enqueue
+	// order. A failed message is listed until it is reprocessed or purged, and
+	// any other finished one for its retention. A file store on a full disk retains
+	// outcomes but not their messages, so that draining a queue frees space.
+	// Errors: *FieldError, ErrInvalid.
 	List(ctx context.Context, queue string, o ListOptions) (Page, error)
 
 	// Status returns the counts and counters of queues from one snapshot.

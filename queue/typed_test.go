@@ -31,11 +31,11 @@ func typedStore(t *testing.T) *memory.Store {
 // typedPayload returns the stored payload.
 func typedPayload(t *testing.T, s queue.Store, id string) string {
 	t.Helper()
-	es, err := s.Show(t.Context(), "mail", id)
-	if err != nil || len(es) != 1 {
-		t.Fatalf("show %s: %v, %v", id, es, err)
+	shown, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: id})
+	if err != nil {
+		t.Fatalf("show %s: %v, %v", id, shown, err)
 	}
-	return string(es[0].Payload)
+	return string(shown.Payload)
 }
 
 func TestTypedValues(t *testing.T) {

@@ -43,8 +43,8 @@ type (
 	// queue's limits. One that is already due is unchanged. Errors: ErrNotFound.
 	RunNowChange struct{ Ref Ref }
 	// ForgetChange ends the retention of a message now, and deletes it with its
-	// outcome. Ref selects it as in Store.ShowFinished. It returns ErrNotFound
-	// for a message that is live, failed or not retained.
+	// outcome. A Ref without a generation selects the one that ended last. It
+	// returns ErrNotFound for a message that is live, failed or not retained.
 	ForgetChange struct{ Ref Ref }
 	// AckChange is Store.Ack, with an optional result.
 	AckChange struct {
@@ -88,15 +88,15 @@ type (
 		Receipt     Receipt
 		MaxExpiries uint64 // as in ReapOptions
 	}
-	// ReprocessChange is Store.Reprocess for a name in the failed index.
+	// ReprocessChange is Store.Reprocess, with options.
 	ReprocessChange struct {
-		FailedName string
-		Options    ReprocessOptions
+		Ref     Ref
+		Options ReprocessOptions
 	}
-	// PurgeChange is Store.Purge for a name in the failed index.
+	// PurgeChange is Store.Purge, with options.
 	PurgeChange struct {
-		FailedName string
-		Options    PurgeOptions
+		Ref     Ref
+		Options PurgeOptions
 	}
 	// PauseChange is Store.Pause. Together with a ReleaseChange, it returns a
 	// message and keeps every consumer from claiming the next one.

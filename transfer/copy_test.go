@@ -151,7 +151,7 @@ func TestEnqueueJustBeforeDestinationCloses(t *testing.T) {
 			return commit()
 		}), restart)
 		wantError(t, err, core.ErrMarker)
-		must(to.Show(ctx, "mail", "accepted"))
+		must(to.Show(ctx, queue.Ref{Queue: "mail", ID: "accepted"}))
 	})
 }
 

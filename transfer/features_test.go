@@ -13,7 +13,6 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -73,7 +72,7 @@ func fillFeatures(s store) (past queue.Ref) {
 			must(s.Fail(ctx, r, queue.FailOptions{}))
 		}
 	}
-	check(byname.Reprocess(ctx, s, "restarted", queue.ReprocessOptions{FromStart: true}))
+	must(s.Update(ctx, queue.ReprocessChange{Ref: queue.Ref{Queue: "steps", ID: "restarted"}, Options: queue.ReprocessOptions{FromStart: true}}))
 
 	flow("cancelled", "orphan") // Update leaves the cascade to a sweep
 	must(s.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "parents", ID: "cancelled"}}))
@@ -102,9 +101,9 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 		return out
 	}
 	equal(string(must(to.Outcome(ctx, past)).Result), `[ 9007199254740993,"<é>" ]`)
-	kept, original := must(to.ShowFinished(ctx, past)), must(from.ShowFinished(ctx, past))
+	kept, original := must(to.Show(ctx, past)), must(from.Show(ctx, past))
 	equal([]any{kept.Payload, kept.History[0], kept.EndedAt}, []any{one, original.History[0], original.EndedAt})
-	equal(len(must(to.ListFinished(ctx, "jobs", queue.ListOptions{})).Entries), 4)
+	equal(len(must(to.List(ctx, "jobs", queue.ListOptions{State: queue.Finished})).Entries), 4)
 	equal(outcome("jobs", "twice"), "completed:2")
 	equal(outcome("jobs", "broken"), "failed:bounced")
 	for name, key := range map[string]string{"jobs": "https://done", "limited": "live"} {
@@ -115,7 +114,7 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 
 	resumed := must(to.Load(ctx, "steps", "resumes", queue.LoadOptions{}))
 	equal(fmt.Sprintf("%s %d", resumed.Checkpoint, resumed.UncountedExpiries), `[ "resumes" ] 1`)
-	equal(string(must(to.ShowFailed(ctx, queue.Ref{Queue: "steps", ID: "failed-late"})).Checkpoint), `[ "failed-late" ]`)
+	equal(string(must(to.Show(ctx, queue.Ref{Queue: "steps", ID: "failed-late"})).Checkpoint), `[ "failed-late" ]`)
 
 	// Cancellations end with a claim or a reap, whichever is first.
 	equal(claim("other"), "[]")
@@ -125,7 +124,7 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 	equal(outcome("jobs", "stopped"), "cancelled:cancelled")
 	equal(outcome("parents", "doomed"), "failed:child jobs/stopped was cancelled")
 
-	check(byname.Reprocess(ctx, to, "broken", queue.ReprocessOptions{}))
+	check(to.Reprocess(ctx, queue.Ref{Queue: "jobs", ID: "broken"}))
 	equal(claim("parents"), "[]")
 	equal(claim("jobs"), "[running broken]")
 	equal(claim("parents"), "[half 3 4]")

@@ -18,7 +18,6 @@ import (
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
@@ -126,7 +125,8 @@ func fillUngrouped(s store) store {
 	must(s.Retry(ctx, claimed("mail", "retried", "k4"), queue.RetryOptions{Delay: time.Hour, Error: "timeout"}))
 	enqueue(s, "mail", "behind", "k4", 0)
 	must(s.Reap(ctx, queue.ReapOptions{Receipt: new(claimed("mail", "reaped", ""))}))
-	check(byname.Reprocess(ctx, s, must(s.Fail(ctx, claimed("mail", "again", ""), queue.FailOptions{Error: "once"})), queue.ReprocessOptions{}))
+	must(s.Fail(ctx, claimed("mail", "again", ""), queue.FailOptions{Error: "once"}))
+	check(s.Reprocess(ctx, queue.Ref{Queue: "mail", ID: "again"}))
 	for _, namespace := range []string{"", "", "aside"} {
 		check(s.Configure(ctx, "mail/out", queue.ConfigureOptions{FailedNamespace: new(namespace)}))
 		must(s.Retry(ctx, claimed("mail/out", "bad", "k"), queue.RetryOptions{MaxFailures: 1, Error: "bounced"}))
@@ -158,13 +158,13 @@ func dump(s store) string {
 	fmt.Fprintf(&b, "%+v\n", must(s.Status(ctx, queue.StatusOptions{})).Queues)
 	for _, name := range []string{"mail", "mail/out", "drained"} {
 		fmt.Fprintln(&b, must(s.Cursor(ctx, name)))
-		for _, e := range must(s.List(ctx, name, queue.ListOptions{})).Entries {
-			add(must(s.Show(ctx, name, e.ID))...)
+		for _, e := range must(s.List(ctx, name, queue.ListOptions{State: queue.Live})).Entries {
+			add(must(s.Show(ctx, e.Ref())))
 		}
 	}
-	for _, f := range []queue.FailedFilter{{}, {Namespace: "aside", Queue: "mail/out"}} {
-		for _, e := range must(s.ListFailed(ctx, f, queue.ListOptions{})).Entries {
-			add(must(s.LookupFailed(ctx, e.FailedName, f)))
+	for _, namespace := range []string{"", "aside"} {
+		for _, e := range must(s.List(ctx, "", queue.ListOptions{Namespace: &namespace})).Entries {
+			add(must(s.Show(ctx, e.Ref())))
 		}
 	}
 	return b.String()
@@ -188,7 +188,7 @@ func wantClosed(t *testing.T, s store) {
 		errOf(s.Status(ctx, queue.StatusOptions{})), errOf(s.Wait(ctx, queue.WaitOptions{Queues: []string{"new"}})),
 		s.WaitDue(ctx), s.Pause(ctx, "new", queue.PauseOptions{}), errOf(s.Enqueue(ctx, "new", queue.Message{Payload: []byte("1")})),
 		errOf(s.Claim(ctx, "mail", queue.ClaimOptions{})), errOf(s.Reap(ctx, queue.ReapOptions{})),
-		errOf(s.DeleteQueue(ctx, "mail")), errOf(s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})),
+		errOf(s.DeleteQueue(ctx, "mail")), errOf(s.List(ctx, "", queue.ListOptions{Namespace: new("")})),
 	} {
 		if !errors.Is(err, core.ErrCopying) {
 			t.Fatalf("call %d: got %v, want ErrCopying", i, err)

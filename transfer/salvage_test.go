@@ -130,7 +130,7 @@ func TestDoubtfulMessagesAreReprocessedOnlyByName(t *testing.T) {
 			t.Fatalf("report: %+v", r)
 		}
 
-		wantError(t, errOf(to.Update(ctx, queue.ReprocessChange{FailedName: "doubt-child"})), queue.ErrDoubtful)
+		wantError(t, errOf(to.Update(ctx, queue.ReprocessChange{Ref: queue.Ref{Queue: "q", ID: "doubt-child"}})), queue.ErrDoubtful)
 		must(ops.Reprocess.Step(ctx, to, must(ops.Select(ctx, to, ops.Filter{})), func(ops.Target, error) {}))
 		wantState(t, to, "q", "failed", queue.Ready)
 		for _, id := range []string{"root", "parent", "doubt-child", "doubt-parent", "doubt-other"} {
@@ -139,11 +139,11 @@ func TestDoubtfulMessagesAreReprocessedOnlyByName(t *testing.T) {
 
 		check(to.Reprocess(ctx, queue.Ref{Queue: "q", ID: "doubt-child"}))
 		wantState(t, to, "q", "root", queue.Blocked)
-		if e := must(to.Show(ctx, "q", "doubt-child"))[0]; e.Doubtful || e.State != queue.Ready {
+		if e := must(to.Show(ctx, queue.Ref{Queue: "q", ID: "doubt-child"})); e.Doubtful || e.State != queue.Ready {
 			t.Errorf("after Reprocess: %+v", e)
 		}
 		check(to.Reprocess(ctx, queue.Ref{Queue: "q", ID: "doubt-other"}))
-		if e := must(to.ShowFailed(ctx, queue.Ref{Queue: "q", ID: "doubt-parent"})); !e.Doubtful {
+		if e := must(to.Show(ctx, queue.Ref{Queue: "q", ID: "doubt-parent"})); !e.Doubtful {
 			t.Errorf("a doubtful parent must not return with its child: %+v", e)
 		}
 	})
@@ -200,7 +200,7 @@ func TestSalvageKeepsKeyOrderUniqueKeysAndReusedIDs(t *testing.T) {
 	to := creator(t, "file")()
 	salvageKeys(t, from, to, damagedKeys{doubtful: []string{"slot q first"}, gone: []string{"note q unique:", "note q last:"}})
 
-	if e := must(to.LookupFailed(ctx, "first", queue.FailedFilter{})); e.Doubtful || e.Error != "proven" {
+	if e := must(ops.Named(ctx, to, "", "first")); e.Doubtful || e.Error != "proven" {
 		t.Errorf("the proven failure: %+v", e)
 	}
 	second.ID = "third"

@@ -14,7 +14,6 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -69,13 +68,13 @@ func wantSkipped(t *testing.T, to store, totals Totals, skipped []Skipped) {
 	outcome := func(name, id string) queue.State { return must(to.Outcome(ctx, queue.Ref{Queue: name, ID: id})).State }
 	equal(outcome("keys", "head"), queue.Failed)
 	equal(outcome("steps", "retained"), queue.Completed)
-	kept, _ := to.ShowFinished(ctx, queue.Ref{Queue: "steps", ID: "retained"})
+	kept, _ := to.Show(ctx, queue.Ref{Queue: "steps", ID: "retained"})
 	equal(string(kept.Payload), "")
-	failed := must(to.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})).Entries
+	failed := must(to.List(ctx, "", queue.ListOptions{Namespace: new("")})).Entries
 	if len(failed) != 1 || failed[0].ID != "requires" {
 		t.Fatalf("the failed messages are %+v", failed)
 	}
-	if err := byname.Reprocess(ctx, to, "requires", queue.ReprocessOptions{}); err == nil {
+	if err := to.Reprocess(ctx, failed[0].Ref()); err == nil {
 		t.Error("the parent was reprocessed without its child")
 	}
 	must(to.Enqueue(ctx, "keys", queue.Message{ID: "unique", Unique: "u", Payload: one}))

@@ -93,31 +93,29 @@ func contents(t testing.TB, s *holdfast.Store) []string {
 		mustDo(t, err)
 		lines = append(lines, fmt.Sprintf("%s paused %v importing %v cursor %q %+v %+v", name, q.Paused, q.Importing, cursor, q.Counters, q.Settings))
 		for after := ""; ; {
-			page, err := s.List(ctx, name, queue.ListOptions{After: after})
+			page, err := s.List(ctx, name, queue.ListOptions{State: queue.Live, After: after})
 			mustDo(t, err)
 			for _, e := range page.Entries {
-				shown, err := s.Show(ctx, name, e.ID)
+				shown, err := s.Show(ctx, e.Ref())
 				mustDo(t, err)
-				for _, e := range shown {
-					line(e)
-				}
+				line(shown)
 			}
 			if after = page.Next; after == "" {
 				break
 			}
 		}
 	}
-	page, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: rules.MaxClaim})
+	page, err := s.List(ctx, "", queue.ListOptions{Namespace: new(""), Limit: rules.MaxClaim})
 	mustDo(t, err)
 	for _, e := range page.Entries {
-		shown, err := s.LookupFailed(ctx, e.FailedName, queue.FailedFilter{})
+		shown, err := s.Show(ctx, e.Ref())
 		mustDo(t, err)
 		line(shown)
 	}
-	page, err = s.ListFinished(ctx, "", queue.ListOptions{Limit: rules.MaxClaim})
+	page, err = s.List(ctx, "", queue.ListOptions{State: queue.Finished, Limit: rules.MaxClaim})
 	mustDo(t, err)
 	for _, e := range page.Entries {
-		shown, err := s.ShowFinished(ctx, e.Ref())
+		shown, err := s.Show(ctx, e.Ref())
 		mustDo(t, err)
 		line(shown)
 	}

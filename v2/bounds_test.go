@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/rules"
@@ -82,7 +81,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 	if err != nil || len(c.Damaged) != 1 {
 		t.Errorf("claim: %+v, %v", c, err)
 	}
-	if err := byname.Purge(t.Context(), s, "a", queue.PurgeOptions{}); err != nil {
+	if err := s.Purge(t.Context(), queue.Ref{Queue: "mail", ID: "a"}); err != nil {
 		t.Error(err)
 	}
 }

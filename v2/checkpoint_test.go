@@ -50,7 +50,7 @@ func TestDamagedCheckpointFailsItsMessage(t *testing.T) {
 	mustDo(t, os.Remove(files[at]))
 
 	claim := queue.ClaimChange{Queue: "mail"}
-	got, err := s.Update(ctx, claim, queue.ReprocessChange{FailedName: "a", Options: queue.ReprocessOptions{FromStart: true}}, claim)
+	got, err := s.Update(ctx, claim, queue.ReprocessChange{Ref: queue.Ref{Queue: "mail", ID: "a"}, Options: queue.ReprocessOptions{FromStart: true}}, claim)
 	mustDo(t, err)
 	if len(got[0].Claimed.Damaged) != 1 || len(got[2].Claimed.Deliveries) != 1 {
 		t.Fatalf("got %+v, want a damaged and then delivered", got)

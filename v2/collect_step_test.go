@@ -184,8 +184,8 @@ func TestCollectIgnoresUncommittedChanges(t *testing.T) {
 		t.Fatalf("clear %v, collect %v", errs[0], errs[1])
 	}
 	for _, x := range held {
-		shown, err := s.Show(t.Context(), "mail", x.Receipt.ID)
-		if err != nil || string(shown[0].Payload) != string(x.Payload) {
+		shown, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: x.Receipt.ID})
+		if err != nil || string(shown.Payload) != string(x.Payload) {
 			t.Errorf("%s: %+v, %v", x.Receipt.ID, shown, err)
 		}
 	}

@@ -38,7 +38,7 @@ func TestOtherQueuesWorkBesideADamagedBlock(t *testing.T) {
 	for range 30 {
 		mustDo(t, s.Ack(ctx, storetest.MustClaim(t, s, "other", queue.ClaimOptions{})[0].Receipt))
 	}
-	storetest.WantError(t, "Show", second(s.Show(ctx, "mail", id)), queue.ErrCorrupt, segment)
+	storetest.WantError(t, "Show", second(s.Show(ctx, queue.Ref{Queue: "mail", ID: id})), queue.ErrCorrupt, segment)
 	health, err := s.Health(ctx, queue.HealthOptions{})
 	mustDo(t, err)
 	if len(health.Findings) != 1 || health.Findings[0].Code != queue.FindingDamagedIndex {

@@ -34,8 +34,8 @@ func TestDocumentedExample(t *testing.T) {
 	mustDo(t, err)
 	defer s.Close()
 	for id, want := range map[string]queue.State{"ann": queue.Processing, "bob": queue.Ready} {
-		got, err := s.Show(t.Context(), "mail", id)
-		if err != nil || got[0].State != want || !bytes.Equal(got[0].Payload, small(id).Payload) {
+		got, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: id})
+		if err != nil || got.State != want || !bytes.Equal(got.Payload, small(id).Payload) {
 			t.Errorf("%s: got %+v, %v; want it %s", id, got, err, want)
 		}
 	}
@@ -76,7 +76,7 @@ func TestInvalidRecordsAreRefused(t *testing.T) {
 			s, err := holdfast.Open(t.Context(), dir, nil)
 			if err == nil {
 				defer s.Close()
-				err = errors.Join(second(s.Show(t.Context(), "mail", "ann")), second(s.Show(t.Context(), "mail", "bob")))
+				err = errors.Join(second(s.Show(t.Context(), queue.Ref{Queue: "mail", ID: "ann"})), second(s.Show(t.Context(), queue.Ref{Queue: "mail", ID: "bob"})))
 			}
 			storetest.WantError(t, "show", err, queue.ErrCorrupt, disk.StateFile)
 		})

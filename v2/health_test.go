@@ -223,7 +223,7 @@ func TestHealthSaysWhatUsesSpace(t *testing.T) {
 		storetest.WantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "b"), queue.ErrFull, "")
 		wantMentions(t, sc.wantHealth(t, sc.Store, "problem low_space"),
 			"5.0 MiB of other files", "4.0 MiB of garbage", "3.0 MiB in queue photos", "2.0 MiB in queue mail",
-			"holdfast collect", "holdfast failed purge")
+			"holdfast collect", "holdfast purge")
 
 		// The payloads of queues that are not selected are not garbage.
 		h, err := sc.Health(t.Context(), queue.HealthOptions{Queues: []string{"tiny"}})

@@ -45,14 +45,21 @@ func TestImport(t *testing.T) {
 		t.Error("an open import ends the worker")
 	}
 	// Reads show the imported messages.
-	shown, err := s.Show(ctx, "mail", "both")
-	if err != nil || len(shown) != 2 || string(shown[0].Payload) != `{"v1":"both","was":"claimed"}` || shown[0].Returned != "released" || !shown[1].EnqueuedAt.Equal(storetest.ImportTime) {
-		t.Errorf("shown %+v, %v", shown, err)
+	page, err := s.List(ctx, "mail", queue.ListOptions{State: queue.Live, ID: "both"})
+	mustDo(t, err)
+	var shown []queue.Entry
+	for _, listed := range page.Entries {
+		e, err := s.Show(ctx, listed.Ref())
+		mustDo(t, err)
+		shown = append(shown, e)
+	}
+	if len(shown) != 2 || string(shown[0].Payload) != `{"v1":"both","was":"claimed"}` || shown[0].Returned != "released" || !shown[1].EnqueuedAt.Equal(storetest.ImportTime) {
+		t.Errorf("shown %+v", shown)
 	}
 	if peeked, err := s.Peek(ctx, "mail", 9); err != nil || len(peeked) != 1 {
 		t.Errorf("peeked %+v, %v", peeked, err)
 	}
-	if f, err := s.LookupFailed(ctx, "f", queue.FailedFilter{}); err != nil || !f.FailedAt.Equal(storetest.ImportTime) || f.Error == "" {
+	if f, err := s.Show(ctx, queue.Ref{Queue: "mail", ID: "f"}); err != nil || !f.FailedAt.Equal(storetest.ImportTime) || f.Error == "" {
 		t.Errorf("failed %+v, %v", f, err)
 	}
 	storetest.MustVerify(t, dir)
@@ -160,11 +167,11 @@ func TestImportValidation(t *testing.T) {
 	if st, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil || st.Queues["mail"].Ready != 2 {
 		t.Errorf("status %+v, %v", st, err)
 	}
-	e, err := s.Show(t.Context(), "mail", "m")
-	if err != nil || e[0].EnqueuedAt.UnixMilli() != 0 || !strings.Contains(string(e[0].Payload), "xxx") {
+	e, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: "m"})
+	if err != nil || e.EnqueuedAt.UnixMilli() != 0 || !strings.Contains(string(e.Payload), "xxx") {
 		t.Errorf("shown %+v, %v", e, err)
 	}
-	if e, err = s.Show(t.Context(), "mail", "now"); err != nil || time.Since(e[0].EnqueuedAt).Abs() > time.Hour {
+	if e, err = s.Show(t.Context(), queue.Ref{Queue: "mail", ID: "now"}); err != nil || time.Since(e.EnqueuedAt).Abs() > time.Hour {
 		t.Errorf("shown %+v, %v", e, err)
 	}
 	mustDo(t, i.Abandon(t.Context()), i.Abandon(t.Context()))

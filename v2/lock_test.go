@@ -89,7 +89,7 @@ func TestAbandonedWaitIsReused(t *testing.T) {
 	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
 		t.Errorf("two waits took %s", got)
 	}
-	page, err := w.List(t.Context(), "mail", queue.ListOptions{})
+	page, err := w.List(t.Context(), "mail", queue.ListOptions{State: queue.Live})
 	if err != nil || len(page.Entries) != 1 || page.Entries[0].ID != "next" {
 		t.Errorf("%+v %v", page, err)
 	}

@@ -77,7 +77,7 @@ func TestTicksAndLimitsAcrossProcesses(t *testing.T) {
 				t.Fatalf("minute %d: claimed %d from %s, want %d", minute, got, name, want)
 			}
 		}
-		page, err := s.List(ctx, "slots", queue.ListOptions{Limit: 3})
+		page, err := s.List(ctx, "slots", queue.ListOptions{State: queue.Live, Limit: 3})
 		mustDo(t, err)
 		for _, e := range page.Entries {
 			mustDo(t, s.Ack(ctx, e.Receipt))

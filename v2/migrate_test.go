@@ -22,9 +22,9 @@ import (
 
 func shownEntry(t *testing.T, s *holdfast.Store, id string) queue.Entry {
 	t.Helper()
-	entries, err := s.Show(t.Context(), "mail", id)
+	shown, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: id})
 	mustDo(t, err)
-	return entries[0]
+	return shown
 }
 
 func TestCollectionIsNotAMigration(t *testing.T) {

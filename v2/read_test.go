@@ -12,7 +12,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -30,15 +29,17 @@ var readCalls = []struct {
 		return second(filestore.Of(s).Inspect(ctx, filestore.InspectOptions{Orphans: true}))
 	}},
 	{"list", func(ctx context.Context, s *holdfast.Store) error {
-		return second(s.List(ctx, "mail", queue.ListOptions{}))
+		return second(s.List(ctx, "mail", queue.ListOptions{State: queue.Live}))
 	}},
-	{"show", func(ctx context.Context, s *holdfast.Store) error { return second(s.Show(ctx, "mail", "b")) }},
+	{"show", func(ctx context.Context, s *holdfast.Store) error {
+		return second(s.Show(ctx, queue.Ref{Queue: "mail", ID: "b"}))
+	}},
 	{"peek", func(ctx context.Context, s *holdfast.Store) error { return second(s.Peek(ctx, "mail", 3)) }},
 	{"list failed", func(ctx context.Context, s *holdfast.Store) error {
-		return second(s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}))
+		return second(s.List(ctx, "", queue.ListOptions{Namespace: new("")}))
 	}},
 	{"show failed", func(ctx context.Context, s *holdfast.Store) error {
-		return second(s.LookupFailed(ctx, "a", queue.FailedFilter{}))
+		return second(s.Show(ctx, queue.Ref{Queue: "mail", ID: "a"}))
 	}},
 	{"settings", func(ctx context.Context, s *holdfast.Store) error { return second(filestore.Of(s).Settings(ctx)) }},
 	{"imports", func(ctx context.Context, s *holdfast.Store) error { return second(filestore.Of(s).Imports(ctx)) }},
@@ -78,7 +79,7 @@ var writeCalls = []struct {
 		return second(s.Clear(ctx, "mail", queue.ClearOptions{}))
 	}},
 	{"purge", func(ctx context.Context, s *holdfast.Store) error {
-		return byname.Purge(ctx, s, "a", queue.PurgeOptions{})
+		return s.Purge(ctx, queue.Ref{Queue: "mail", ID: "a"})
 	}},
 	{"set", func(ctx context.Context, s *holdfast.Store) error {
 		return filestore.Of(s).Set(ctx, filestore.Settings{OnDeadOwner: filestore.AutoRecover})
@@ -212,7 +213,7 @@ func TestUnlockedReadAfterTimeout(t *testing.T) {
 			t.Errorf("owner %+v, want %+v: %v", st.Owner, owner, signed)
 		}
 		reader.OpenedWith().ReadLockTimeout = time.Hour // only the first read waits for this writer
-		page, err := reader.List(t.Context(), "mail", queue.ListOptions{})
+		page, err := reader.List(t.Context(), "mail", queue.ListOptions{State: queue.Live})
 		if err != nil || page.Confirmed {
 			t.Errorf("list during a commit: %+v, %v", page, err)
 		}
@@ -275,7 +276,7 @@ func TestReadWithDeadOwner(t *testing.T) {
 					if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != c.want || st.Queues["mail"].Counters.Completed != 1 {
 						t.Errorf("status: %+v, %v", st, err)
 					}
-					page, err := s.List(t.Context(), "mail", queue.ListOptions{})
+					page, err := s.List(t.Context(), "mail", queue.ListOptions{State: queue.Live})
 					if err != nil || page.Confirmed {
 						t.Errorf("list: %+v, %v", page, err)
 					}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -68,7 +67,7 @@ func TestSyncBudget(t *testing.T) {
 		{"extend", func() error { _, err := s.Extend(ctx, d[9].Receipt, time.Hour); return err }, one},
 		{"reap nothing", func() error { _, err := s.Reap(ctx, queue.ReapOptions{}); return err }, nil},
 		{"reap", func() error { _, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d[10].Receipt}); return err }, one},
-		{"reprocess", func() error { return byname.Reprocess(ctx, s, d[7].Receipt.ID, queue.ReprocessOptions{}) }, one},
+		{"reprocess", func() error { return s.Reprocess(ctx, queue.Ref{Queue: "mail", ID: d[7].Receipt.ID}) }, one},
 		{"pause", func() error { return s.Pause(ctx, "mail", queue.PauseOptions{}) }, one},
 		{"pause a paused one", func() error { return s.Pause(ctx, "mail", queue.PauseOptions{}) }, nil},
 		{"resume", func() error { return s.Resume(ctx, "mail", queue.ResumeOptions{}) }, one},
@@ -90,7 +89,7 @@ func TestSyncBudget(t *testing.T) {
 		}, withObject},
 		{"failed namespace", func() error { return s.Configure(ctx, "mail", queue.ConfigureOptions{FailedNamespace: new("aside")}) }, one},
 		{"cursor", func() error { _, err := s.Cursor(ctx, "mail"); return err }, nil},
-		{"purge", func() error { return byname.Purge(ctx, s, d[1].Receipt.ID, queue.PurgeOptions{}) }, one},
+		{"purge", func() error { return s.Purge(ctx, queue.Ref{Queue: "mail", ID: d[1].Receipt.ID}) }, one},
 		{"status", func() error { _, err := s.Status(ctx, queue.StatusOptions{}); return err }, nil},
 		{"empty claim", func() error { _, err := s.Claim(ctx, "other", queue.ClaimOptions{}); return err }, nil},
 		{"clear", func() error { _, err := s.Clear(ctx, "mail", queue.ClearOptions{}); return err }, one},

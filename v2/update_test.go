@@ -31,7 +31,7 @@ func TestUpdateSettlesOnAFullDisk(t *testing.T) {
 		queue.RetryChange{Receipt: f.Held[3], Options: queue.RetryOptions{Error: "no"}},
 		queue.FailChange{Receipt: f.Held[4], Options: queue.FailOptions{Error: "no"}},
 		queue.ReapChange{Receipt: f.Held[5], MaxExpiries: 1},
-		queue.PurgeChange{FailedName: "bad"},
+		queue.PurgeChange{Ref: queue.Ref{Queue: "mail", ID: "bad"}},
 		queue.ClaimChange{Queue: "mail"},
 		queue.CursorChange{Queue: "mail", Cursor: "1"},
 	)
@@ -92,8 +92,8 @@ func TestUpdateUncertain(t *testing.T) {
 		queue.LoadChange{Queue: "mail", ID: "m005"},
 		queue.CheckpointChange{Receipt: d[2].Receipt, Checkpoint: []byte("2")},
 		queue.ReapChange{Receipt: d[3].Receipt},
-		queue.ReprocessChange{FailedName: "p"},
-		queue.PurgeChange{FailedName: "q"},
+		queue.ReprocessChange{Ref: d[0].Receipt.Ref()},
+		queue.PurgeChange{Ref: d[1].Receipt.Ref()},
 		queue.RetryChange{Receipt: d[4].Receipt, Options: queue.RetryOptions{MaxFailures: 1}},
 	)
 	w.Arm(faultfs.Plan{})
@@ -138,5 +138,5 @@ func TestUpdateLoadsBadPayload(t *testing.T) {
 	if err != nil || len(out[0].Claimed.Damaged) != 1 {
 		t.Fatalf("got %+v, %v; want one damaged message", out, err)
 	}
-	mustDo(t, second(s.LookupFailed(ctx, "b", queue.FailedFilter{})))
+	mustDo(t, second(s.Show(ctx, queue.Ref{Queue: "mail", ID: "b"})))
 }

@@ -31,11 +31,11 @@ func TestTimeLimit(t *testing.T) {
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"retried obeys", "completed done-all-the-same", "draining"})
 		want(t, "cause of the context", cause, ErrTimeout)
-		e, err := s.store.Show(t.Context(), "mail", "obeys")
+		e, err := s.store.Show(t.Context(), queue.Ref{Queue: "mail", ID: "obeys"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		want(t, "last error", e[0].Error, "the handler timed out: context deadline exceeded")
+		want(t, "last error", e.Error, "the handler timed out: context deadline exceeded")
 		want(t, "elapsed", s.event(EventRetried).Elapsed, time.Second)
 	})
 }
@@ -143,11 +143,11 @@ func TestLostLease(t *testing.T) {
 // take claims a leased message on behalf of another worker.
 func (s *fixture) take(id string) queue.Receipt {
 	s.t.Helper()
-	e, err := s.store.Show(s.t.Context(), "mail", id)
+	e, err := s.store.Show(s.t.Context(), queue.Ref{Queue: "mail", ID: id})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	must(s.store.Reap(s.t.Context(), queue.ReapOptions{Receipt: &e[0].Receipt}))
+	must(s.store.Reap(s.t.Context(), queue.ReapOptions{Receipt: &e.Receipt}))
 	d, err := s.store.Load(s.t.Context(), "mail", id, queue.LoadOptions{Lease: time.Hour})
 	if err != nil {
 		s.t.Fatal(err)

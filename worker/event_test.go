@@ -224,11 +224,5 @@ func TestLogAndHistoryNameAnEndingAlike(t *testing.T) {
 // historyOf returns the attempts of a message in any state.
 func historyOf(s *fixture, ref queue.Ref) []queue.Attempt {
 	ctx := s.t.Context()
-	if live, err := s.store.Show(ctx, ref.Queue, ref.ID); err == nil {
-		return live[0].History
-	}
-	if failed, err := s.store.ShowFailed(ctx, ref); err == nil {
-		return failed.History
-	}
-	return must(s.store.ShowFinished(ctx, ref)).History
+	return must(s.store.Show(ctx, ref)).History
 }

@@ -40,7 +40,7 @@ func Example_retryAndDeadLetters() {
 		return errors.New("the server does not answer")
 	})
 
-	failed, err := store.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})
+	failed, err := store.List(ctx, "", queue.ListOptions{State: queue.Failed})
 	if err != nil {
 		fmt.Println(err)
 		return

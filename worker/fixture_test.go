@@ -175,7 +175,7 @@ func (s *fixture) wantCounters(want string) {
 
 func (s *fixture) failed(name string) queue.Entry {
 	s.t.Helper()
-	e, err := s.store.LookupFailed(context.Background(), name, queue.FailedFilter{})
+	e, err := s.store.Show(context.Background(), queue.Ref{Queue: "mail", ID: name})
 	if err != nil {
 		s.t.Fatal(err)
 	}

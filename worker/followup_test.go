@@ -165,11 +165,11 @@ func TestOnAckRefused(t *testing.T) {
 					t.Errorf("error %v, want the refusal of change 1", e.Err)
 				}
 				want(t, "failures", e.Failures, 1)
-				entries, err := s.store.Show(t.Context(), "mail", "b")
+				shown, err := s.store.Show(t.Context(), queue.Ref{Queue: "mail", ID: "b"})
 				if err != nil {
 					t.Fatal(err)
 				}
-				want(t, "last error kept", entries[0].Error, e.Err.Error())
+				want(t, "last error kept", shown.Error, e.Err.Error())
 				want(t, "follow-ups", s.pendingFollowUps(), []string{"taken", "a1", "c1"})
 				s.wantCounters("claimed 4, completed 3, retried 1")
 			})

@@ -131,11 +131,11 @@ func TestMessageIsDeliveredWhole(t *testing.T) {
 		var got Job[string]
 		w := s.start(Options{Label: "phone"}, func(_ context.Context, m *Job[string]) error {
 			got = *m
-			e, err := s.store.Show(context.Background(), "mail", "a")
+			e, err := s.store.Show(context.Background(), queue.Ref{Queue: "mail", ID: "a"})
 			if err != nil {
 				return err
 			}
-			want(t, "label", e[0].Label, "phone")
+			want(t, "label", e.Label, "phone")
 			return nil
 		})
 		synctest.Wait()

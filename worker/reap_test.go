@@ -83,11 +83,11 @@ func (h *earlyReapStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue
 	if h.n++; h.n != 2 {
 		return returned, err
 	}
-	e, err := h.tap.Show(ctx, "mail", "a")
+	e, err := h.tap.Show(ctx, queue.Ref{Queue: "mail", ID: "a"})
 	if err != nil {
 		return nil, err
 	}
-	return h.tap.Store.Reap(ctx, queue.ReapOptions{Receipt: &e[0].Receipt})
+	return h.tap.Store.Reap(ctx, queue.ReapOptions{Receipt: &e.Receipt})
 }
 
 // Jitter keeps workers that started together from reaping together.

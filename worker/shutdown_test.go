@@ -74,11 +74,11 @@ func TestDrainEnds(t *testing.T) {
 					t.Errorf("status %+v, want it ready again", st)
 				}
 				if c.events[1] == "released a" {
-					e, err := s.store.Show(t.Context(), "mail", "a")
+					e, err := s.store.Show(t.Context(), queue.Ref{Queue: "mail", ID: "a"})
 					if err != nil {
 						t.Fatal(err)
 					}
-					want(t, "attempts and uncounted", [2]uint64{e[0].Attempts, e[0].Uncounted}, [2]uint64{1, 1})
+					want(t, "attempts and uncounted", [2]uint64{e.Attempts, e.Uncounted}, [2]uint64{1, 1})
 				}
 			})
 		})

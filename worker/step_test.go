@@ -178,7 +178,7 @@ func TestStepAfterTheHandlersOwnCheckpoint(t *testing.T) {
 		s.pass(time.Minute)
 		w.wantStop()
 		for _, id := range []string{"step", "sleep"} {
-			e := must(s.store.ShowFailed(s.t.Context(), queue.Ref{Queue: "mail", ID: id}))
+			e := must(s.store.Show(s.t.Context(), queue.Ref{Queue: "mail", ID: id}))
 			want(t, id, fmt.Sprintf("attempts %d, checkpoint %s", e.Attempts, e.Checkpoint), "attempts 1, checkpoint 7")
 		}
 	})
@@ -228,7 +228,7 @@ func TestConcurrentStepsAreDurableOnReturn(t *testing.T) {
 				steps.Go(func() {
 					name := fmt.Sprint("part ", i, ".")
 					_, _ = Step(ctx, name, returning(i))
-					if stored := must(s.store.Show(ctx, "mail", "a"))[0].Checkpoint; strings.Contains(string(stored), name) {
+					if stored := must(s.store.Show(ctx, queue.Ref{Queue: "mail", ID: "a"})).Checkpoint; strings.Contains(string(stored), name) {
 						s.note(name)
 					}
 				})
@@ -239,7 +239,7 @@ func TestConcurrentStepsAreDurableOnReturn(t *testing.T) {
 		s.pass(time.Second)
 		w.wantStop()
 		want(t, "durable on return", len(s.noted()), n)
-		want(t, "kept", len(stepNames(must(s.store.ShowFailed(s.t.Context(), queue.Ref{Queue: "mail", ID: "a"})).Checkpoint)), n)
+		want(t, "kept", len(stepNames(must(s.store.Show(s.t.Context(), queue.Ref{Queue: "mail", ID: "a"})).Checkpoint)), n)
 	})
 }
 
@@ -302,7 +302,7 @@ func TestStepAfterALostLease(t *testing.T) {
 		w.wantStop()
 		want(t, "later steps", s.noted(), []string(nil))
 		want(t, "lost claims", len(s.seen(EventLost)), 1)
-		want(t, "the new owner's checkpoint", string(must(s.store.Show(s.t.Context(), "mail", "a"))[0].Checkpoint), "")
+		want(t, "the new owner's checkpoint", string(must(s.store.Show(s.t.Context(), queue.Ref{Queue: "mail", ID: "a"})).Checkpoint), "")
 	})
 }
 
@@ -319,7 +319,7 @@ func TestShutdownSavesTheFinishedStep(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "releases", len(s.seen(EventReleased)), 1)
-		want(t, "recorded", stepNames(must(s.store.Show(s.t.Context(), "mail", "a"))[0].Checkpoint), []string{"slow"})
+		want(t, "recorded", stepNames(must(s.store.Show(s.t.Context(), queue.Ref{Queue: "mail", ID: "a"})).Checkpoint), []string{"slow"})
 	})
 }
 

@@ -170,12 +170,12 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 		if tried.DelayMax == 0 {
 			return
 		}
-		entries, err := s.store.Show(t.Context(), "mail", "a")
+		shown, err := s.store.Show(t.Context(), queue.Ref{Queue: "mail", ID: "a"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		text = entries[0].Error
-		want(t, "due", entries[0].NotBefore.Sub(s.began), tried.DelayMax)
+		text = shown.Error
+		want(t, "due", shown.NotBefore.Sub(s.began), tried.DelayMax)
 	default:
 		return
 	}

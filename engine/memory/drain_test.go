@@ -12,7 +12,6 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -52,7 +51,7 @@ func checkDrain(ctx context.Context, seed uint64, wrap func(queue.Store) queue.S
 		for _, p := range must(s.ListPeriodic(ctx, name)) {
 			must(0, s.DeletePeriodic(ctx, name, p.Name))
 		}
-		for _, e := range must(s.List(ctx, name, queue.ListOptions{Limit: rules.MaxClaim})).Entries {
+		for _, e := range must(s.List(ctx, name, queue.ListOptions{State: queue.Live, Limit: rules.MaxClaim})).Entries {
 			switch {
 			case e.State == queue.Processing && e.Deadline.IsZero():
 				must(s.Reap(ctx, queue.ReapOptions{Receipt: &e.Receipt}))
@@ -80,10 +79,8 @@ func checkDrain(ctx context.Context, seed uint64, wrap func(queue.Store) queue.S
 			s.errorf("queue %s is stuck: %+v", name, status)
 		}
 	}
-	for _, key := range store.Keys() {
-		if f := strings.Split(key, " "); f[0] == "failed" {
-			must(0, byname.Purge(ctx, s, f[2], queue.PurgeOptions{Namespace: f[1]}))
-		}
+	for _, e := range must(s.List(ctx, "", queue.ListOptions{State: queue.Failed, Limit: rules.MaxClaim})).Entries {
+		must(0, s.Purge(ctx, e.Ref()))
 	}
 	reap()
 	for _, key := range store.Keys() {

@@ -32,7 +32,7 @@ func (s operations) examine(ctx context.Context, o queue.HealthOptions) (*core.R
 	if err := checkQueues(o.Queues); err != nil {
 		return nil, err
 	}
-	return core.Examine(ctx, s.probe, s.probe.status, o)
+	return core.Examine(ctx, s.probe, s.probe.ScanStatus, o)
 }
 
 // addServer adds the findings about the server.

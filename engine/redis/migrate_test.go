@@ -14,9 +14,9 @@ func migrateTo(payload string) func([]byte) ([]byte, error) {
 
 func (f *fixture) wantPayload(id, want string) {
 	f.t.Helper()
-	entries, err := f.Show(f.t.Context(), "q", id)
+	shown, err := f.Show(f.t.Context(), queue.Ref{Queue: "q", ID: id})
 	f.is(err, nil)
-	if got := string(entries[0].Payload); got != want {
+	if got := string(shown.Payload); got != want {
 		f.t.Errorf("the payload of %s is %s, want %s", id, got, want)
 	}
 }

@@ -33,7 +33,7 @@ func TestLuaErrorFailsOnlyItsCall(t *testing.T) {
 		}
 		f.r.Serve(batch)
 		for i, r := range batch {
-			_, shown := f.Show(ctx, "q", fmt.Sprint(i))
+			_, shown := f.Show(ctx, queue.Ref{Queue: "q", ID: fmt.Sprint(i)})
 			if bad>>i&1 == 0 {
 				f.is(errors.Join(r.err, shown), nil)
 				continue

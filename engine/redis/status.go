@@ -78,10 +78,11 @@ func checkQueues(names []string) error {
 // Status implements queue.Store. It reads the primary, and does not wait for
 // replicas as Wait does.
 func (s operations) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
-	return s.r.status(ctx, o)
+	return s.r.ScanStatus(ctx, o)
 }
 
-func (r *runner) status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+// ScanStatus implements core.StatusScanner.
+func (r *runner) ScanStatus(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
 	if err := checkQueues(o.Queues); err != nil {
 		return queue.Status{}, err
 	}

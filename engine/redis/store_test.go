@@ -167,7 +167,7 @@ func TestDamagedPayloadGoesWithItsMessage(t *testing.T) {
 			f.update(queue.FailChange{Receipt: f.lease("b")})
 			f.edit(key, script)
 			f.is(f.Verify(t.Context()), queue.ErrDamaged)
-			f.update(queue.AckChange{Receipt: receipt}, queue.PurgeChange{FailedName: "b"})
+			f.update(queue.AckChange{Receipt: receipt}, queue.PurgeChange{Ref: queue.Ref{Queue: "q", ID: "b"}})
 			if err := f.Verify(t.Context()); err != nil {
 				t.Error(err)
 			}
@@ -178,7 +178,7 @@ func TestDamagedPayloadGoesWithItsMessage(t *testing.T) {
 func TestClaimFailsDamagedMessage(t *testing.T) {
 	f := newFixture(t, startServer(t))
 	f.do("HDEL", f.payloads, f.update(put("q", "a"), put("q", "b"))[0].Enqueued.Generation)
-	got := f.update(queue.ClaimChange{Queue: "q"}, queue.PurgeChange{FailedName: "a"})[0].Claimed
+	got := f.update(queue.ClaimChange{Queue: "q"}, queue.PurgeChange{Ref: queue.Ref{Queue: "q", ID: "a"}})[0].Claimed
 	if len(got.Damaged) != 1 || len(got.Deliveries) != 1 || string(got.Deliveries[0].Payload) != `"b"` {
 		t.Fatalf("got %+v, want a damaged and b delivered", got)
 	}
@@ -191,7 +191,7 @@ func TestDamagedCheckpointFailsItsMessage(t *testing.T) {
 	f.do("EVAL", `for _, name in ipairs(redis.call('HKEYS', KEYS[1])) do
 		if redis.call('HGET', KEYS[1], name) == '"saved"' then redis.call('HSET', KEYS[1], name, '1') end
 	end return 1`, "1", f.payloads)
-	restart := queue.ReprocessChange{FailedName: "a", Options: queue.ReprocessOptions{FromStart: true}}
+	restart := queue.ReprocessChange{Ref: queue.Ref{Queue: "q", ID: "a"}, Options: queue.ReprocessOptions{FromStart: true}}
 	got := f.update(queue.ClaimChange{Queue: "q"}, restart, queue.ClaimChange{Queue: "q"})
 	if len(got[0].Claimed.Damaged) != 1 || len(got[2].Claimed.Deliveries) != 1 {
 		t.Fatalf("got %+v, want a damaged and then delivered", got)
@@ -209,7 +209,7 @@ func TestFailedUpdateWritesNothing(t *testing.T) {
 		queue.RetryChange{Receipt: f.lease("c")}, queue.ExtendChange{Receipt: f.lease("d"), Lease: time.Hour},
 		queue.FailChange{Receipt: f.lease("e")}, queue.ReapChange{Receipt: f.lease("f")},
 		queue.CheckpointChange{Receipt: f.lease("g"), Checkpoint: []byte("1")},
-		queue.ReprocessChange{FailedName: "x"}, queue.PurgeChange{FailedName: "y"}, queue.CursorChange{Queue: "q", Cursor: "1"},
+		queue.ReprocessChange{Ref: queue.Ref{Queue: "q", ID: "x"}}, queue.PurgeChange{Ref: queue.Ref{Queue: "q", ID: "y"}}, queue.CursorChange{Queue: "q", Cursor: "1"},
 	}
 	type crash struct{ queue.Change } // the script raises a runtime error for it
 	update := func(changes ...queue.Change) *request { return updateRequest(ctx, changes...) }
@@ -305,8 +305,8 @@ func TestMaxmemory(t *testing.T) {
 	f.is(errOf(f.Update(ctx, put("q", "c"))), queue.ErrFull)
 	f.is(f.Migrate(ctx, a, migrateTo("1")), queue.ErrFull)
 	f.update(queue.AckChange{Receipt: a}, put("q", "follow-up"))
-	f.update(queue.ClaimChange{Queue: "q"}, queue.FailChange{Receipt: b}, queue.PurgeChange{FailedName: "b"})
-	f.is(errOf(f.Show(ctx, "q", "follow-up")), nil)
+	f.update(queue.ClaimChange{Queue: "q"}, queue.FailChange{Receipt: b}, queue.PurgeChange{Ref: queue.Ref{Queue: "q", ID: "b"}})
+	f.is(errOf(f.Show(ctx, queue.Ref{Queue: "q", ID: "follow-up"})), nil)
 
 	// A call is not refused for sharing a script with one that needs memory.
 	resume := core.Call{Name: "resume", Args: []any{"q", queue.ResumeOptions{}}}
@@ -339,7 +339,7 @@ func TestLargestNumbers(t *testing.T) {
 	f.edit("header", "r.Fence = 2^53 - 2")
 	f.edit("queue q", "r[2] = 2^53 - 3")
 	d := f.update(put("q", "z"), put("q", "a"), queue.ClaimChange{Queue: "q"})[2].Claimed.Deliveries[0]
-	page, err := f.List(t.Context(), "q", queue.ListOptions{Limit: 2})
+	page, err := f.List(t.Context(), "q", queue.ListOptions{State: queue.Live, Limit: 2})
 	if err != nil || d.Receipt.ID != "z" || d.Fence != core.MaxNumber || page.Next != "9007199254740989" {
 		t.Errorf("got %+v, next page %q, %v", d, page.Next, err)
 	}
@@ -430,9 +430,9 @@ func TestResolveFillsInResults(t *testing.T) {
 	f.is(errOf(newFixture(t, f.server).Resolve(ctx, u)), queue.ErrInvalid)
 
 	// Someone else finishes one of the two before the reply is recovered.
-	a, err := f.Show(ctx, "q", "a")
+	a, err := f.Show(ctx, queue.Ref{Queue: "q", ID: "a"})
 	f.is(err, nil)
-	f.is(f.Ack(ctx, a[0].Receipt), nil)
+	f.is(f.Ack(ctx, a.Receipt), nil)
 	committed, err := f.Resolve(ctx, u)
 	claimed, _ := u.Result.(queue.Claimed)
 	if err != nil || !committed || len(claimed.Deliveries) != 1 || string(claimed.Deliveries[0].Payload) != `"b"` {
@@ -453,7 +453,7 @@ func TestInterruptedRemovalResumes(t *testing.T) {
 	if err != nil || !st.Complete() || st.Queues["q"].Counters.Cleared != 601 {
 		t.Fatalf("got %+v, %v; want all messages cleared", st, err)
 	}
-	f.is(errOf(f.Show(ctx, "q", "a")), queue.ErrNotFound)
+	f.is(errOf(f.Show(ctx, queue.Ref{Queue: "q", ID: "a"})), queue.ErrNotFound)
 	f.is(errOf(f.Update(ctx, queue.AckChange{Receipt: r})), queue.ErrGone)
 	if left := f.do("HLEN", f.payloads); left != int64(1) {
 		t.Fatalf("%v payloads are left, want only the marker", left)

@@ -102,8 +102,8 @@ func TestCostIsFlat(t *testing.T) {
 				must(t, cycle(ctx, s, queue.Message{Key: "k", Group: "g", Unique: "u", Retention: time.Hour, Payload: []byte("1")}))
 				must(t, errOf(s.Claim(ctx, "q", queue.ClaimOptions{})))
 				must(t, errOf(s.Reap(ctx, queue.ReapOptions{})))
-				must(t, errOf(s.List(ctx, "q", queue.ListOptions{Limit: 1})))
-				must(t, errOf(s.ListFailed(ctx, queue.FailedFilter{Queue: "q"}, queue.ListOptions{Limit: 1})))
+				must(t, errOf(s.List(ctx, "q", queue.ListOptions{State: queue.Live, Limit: 1})))
+				must(t, errOf(s.List(ctx, "q", queue.ListOptions{Namespace: new(""), Limit: 1})))
 				if name != "all due" { // Status counts those in the index
 					must(t, errOf(s.Status(ctx, queue.StatusOptions{Queues: []string{"q"}})))
 				}

@@ -92,7 +92,7 @@ func (s *Store) add(id string) error { return errOf(s.Enqueue(context.Background
 
 func wantIDs(t *testing.T, s *Store, want ...string) {
 	t.Helper()
-	page, err := s.List(t.Context(), "q", queue.ListOptions{})
+	page, err := s.List(t.Context(), "q", queue.ListOptions{State: queue.Live})
 	must(t, err)
 	if !slices.EqualFunc(page.Entries, want, func(e queue.Entry, id string) bool { return e.ID == id }) {
 		t.Fatalf("got messages %+v, want %q", page.Entries, want)

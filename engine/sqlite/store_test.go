@@ -11,7 +11,6 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -118,7 +117,7 @@ func TestMissingPayloadFailsItsMessage(t *testing.T) {
 	if must(t, err); len(got.Damaged) != 1 || len(got.Deliveries) != 1 || got.Deliveries[0].Receipt.ID != "b" {
 		t.Fatalf("got %+v, want a damaged and b delivered", got)
 	}
-	must(t, byname.Purge(t.Context(), s, "a", queue.PurgeOptions{}))
+	must(t, s.Purge(t.Context(), queue.Ref{Queue: "q", ID: "a"}))
 }
 
 // The driver panics if a connection runs out of memory.

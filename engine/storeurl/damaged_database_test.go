@@ -92,20 +92,20 @@ func salvageURL(t *testing.T, url string) (out salvaged) {
 	out.lostAndFound = string(lost)
 
 	for i := range readyInMail {
-		entries, err := to.Show(ctx, "mail", mailID(i))
+		shown, err := to.Show(ctx, queue.Ref{Queue: "mail", ID: mailID(i)})
 		if errors.Is(err, queue.ErrNotFound) {
 			out.missing = append(out.missing, mailID(i))
-		} else if err != nil || entries[0].State != queue.Ready || string(entries[0].Payload) != payloadOf(mailID(i)) {
-			t.Fatalf("%s: got %+v, %v", mailID(i), entries, err)
+		} else if err != nil || shown.State != queue.Ready || string(shown.Payload) != payloadOf(mailID(i)) {
+			t.Fatalf("%s: got %+v, %v", mailID(i), shown, err)
 		}
 	}
-	running, err := to.Show(ctx, "other", "running")
+	running, err := to.Show(ctx, queue.Ref{Queue: "other", ID: "running"})
 	noError(t, err)
 	schedules, err := to.ListPeriodic(ctx, "other")
 	noError(t, err)
 	p := out.Proven
 	if p.Pending != int64(readyInMail+1-len(out.missing)) || p.Released != 1 || p.Failed != 1 || p.Retained != 1 || out.Doubtful != 0 ||
-		string(running[0].Checkpoint) != `"half"` || len(schedules) != 1 {
+		string(running.Checkpoint) != `"half"` || len(schedules) != 1 {
 		t.Fatalf("got %+v, %+v and %d schedules", out.SalvageReport, running, len(schedules))
 	}
 	return out

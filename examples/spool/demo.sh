@@ -17,4 +17,4 @@ pids=$!
 read -r url <"$tmp/url"
 
 SPOOL_URL=$url ./spool run --until-complete --max-delay 1s
-holdfast --store "$SPOOL_STORE" failed ls
+holdfast --store "$SPOOL_STORE" ls --state failed

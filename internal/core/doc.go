@@ -37,6 +37,7 @@
 //	settle.go          ack, release, retry and extend
 //	reap.go            ending expired leases
 //	failed.go          fail, reprocess and purge
+//	failed_find.go     finding a failed message by its Ref
 //	outcome.go         recording how it ended
 //
 // The API, which validates arguments and runs transitions through an engine:
@@ -44,8 +45,8 @@
 //	store.go           Client, Store and Op, and what an engine provides
 //	store_change.go    Update, and the transition for each Change
 //	store_write.go     the methods that enqueue, claim, settle and configure
-//	store_read.go      the methods that read and list
-//	store_failed.go    the methods for failed messages
+//	store_read.go      the methods that read
+//	store_list.go      List, and the index that serves each filter
 //	store_outcome.go   outcomes, cancelling, and waiting for either
 //	store_periodic.go  periodic messages, and the maintenance that Reap runs
 //	store_health.go    Health

@@ -76,37 +76,19 @@ func (q *queueTx) removeFailed(namespace, name string, f Failed, counter *uint64
 	*counter++
 }
 
-func (tx *Tx) failed(namespace, name string) (Failed, error) {
-	f, ok := get[Failed](tx, failedKey(namespace, name))
-	if !ok {
-		return f, notFailed(name)
-	}
-	return f, nil
-}
-
-// failure is like failed, but requires the given failure unless that is zero.
-func (tx *Tx) failure(namespace, name string, only queue.Failure) (Failed, error) {
-	f, err := tx.failed(namespace, name)
-	if m := f.Message; err == nil && only.Generation != "" &&
-		(m.Generation != only.Generation || m.Attempts != only.Attempts || f.FailedAt != only.At.UnixMilli()) {
-		err = failedAgain(name)
-	}
-	return f, err
-}
-
 // resolveFailed returns the failed message that a key of originIndex points to.
 func (tx *Tx) resolveFailed(key string) (namespace, name string, f Failed) {
 	_, rest := splitKey(key)
 	namespace, name, _ = strings.Cut(rest, " ")
-	f, err := tx.failed(namespace, name)
-	if err != nil {
+	f, ok := get[Failed](tx, failedKey(namespace, name))
+	if !ok {
 		abortIf(inconsistent("index entry %q has no failed message", key))
 	}
 	return namespace, name, f
 }
 
-func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
-	f, err := tx.failure(o.Namespace, name, o.Only)
+func (tx *Tx) reprocess(ref queue.Ref, o queue.ReprocessOptions) error {
+	failure, f, err := tx.failure(ref, o.Only)
 	if err != nil {
 		return err
 	}
@@ -149,7 +131,7 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 		})
 	}
 	tx.trackUnhandled(&m)
-	q.removeFailed(o.Namespace, name, f, &q.Counters.Reprocessed)
+	q.removeFailed(failure.Namespace, failure.FailedName, f, &q.Counters.Reprocessed)
 	q.replaceFailure(f, OutcomeNote{})
 	q.putSlot(f.ID, s, Slot{s.Pending, &m})
 	q.takeUnique(f.ID, &m)
@@ -157,12 +139,12 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 	return nil
 }
 
-func (tx *Tx) purge(namespace, name string, only queue.Failure) error {
-	f, err := tx.failure(namespace, name, only)
+func (tx *Tx) purge(ref queue.Ref, only queue.Failure) error {
+	failure, f, err := tx.failure(ref, only)
 	if err != nil {
 		return err
 	}
-	tx.writable(f.Queue).purge(namespace, name, f)
+	tx.writable(f.Queue).purge(failure.Namespace, failure.FailedName, f)
 	return nil
 }
 

@@ -106,9 +106,9 @@ func (j judge) damaged(q QueueFacts) {
 	j.Add(queue.Finding{
 		Code: queue.FindingDamagedPayload, Severity: queue.Problem, Queue: q.Name,
 		Detail: counted(q.Damaged, "message") + " failed because of a missing or damaged payload or checkpoint",
-		Remedy: "check the disk, and list them (holdfast failed ls" + selection + "); " +
+		Remedy: "check the disk, and list them (holdfast ls" + selection + "); " +
 			"then put the data back and reprocess them (holdfast reprocess" + selection + "), " +
-			"or enqueue them again and purge them (holdfast failed purge" + selection + ")",
+			"or enqueue them again and purge them (holdfast purge" + selection + ")",
 	})
 }
 

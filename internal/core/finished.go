@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -41,31 +40,10 @@ type finishedRange struct {
 	From, To string // bounds for the part of a key that follows the state
 }
 
-// ListFinished implements queue.Store.
-func (s *Client) ListFinished(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
-	o.Limit = cmp.Or(o.Limit, defaultPage)
-	r, err := newFinishedRange(name, o)
-	err = cmp.Or(err, checkLimit(o.Limit), checkFilter(o))
-	return read(ctx, s, err, call("listFinished", r, o), func(tx *Tx) (queue.Page, error) {
-		return tx.listFinished(r, o), nil
-	})
-}
-
 func newFinishedRange(name string, o queue.ListOptions) (finishedRange, error) {
 	r := finishedRange{Queue: name, States: validate.FinishedStates, To: never}
-	if name != "" {
-		if err := rules.CheckQueue(name); err != nil {
-			return r, err
-		}
-	}
-	if o.State != "" {
-		if !slices.Contains(validate.FinishedStates, o.State) {
-			return r, invalidField("State", fmt.Sprintf("is %q, must be one of %q", o.State, validate.FinishedStates))
-		}
+	if o.State != queue.Finished {
 		r.States = []queue.State{o.State}
-	}
-	if err := validate.TimeRange(o.Since, o.Until); err != nil {
-		return r, err
 	}
 	if !o.Since.IsZero() {
 		r.To = number(Rank(roundUp(o.Since)) + 1)
@@ -188,21 +166,4 @@ func (q *queueTx) finishedEntry(n OutcomeNote) (e queue.Entry, m *Message) {
 	e.Cancelling = false
 	e.LiveChildren = 0 // its children no longer update the count
 	return e, n.Message
-}
-
-// ShowFinished implements queue.Store.
-func (s *Client) ShowFinished(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
-	return read(ctx, s, validate.Ref(ref), call("showFinished", ref), func(tx *Tx) (queue.Entry, error) {
-		return tx.showFinished(ref)
-	})
-}
-
-func (tx *Tx) showFinished(ref queue.Ref) (queue.Entry, error) {
-	q := tx.queue(ref.Queue)
-	_, n := q.outcomeNote(ref.ID, ref.Generation)
-	e, m := q.finishedEntry(n)
-	if m == nil {
-		return e, notFound(ref.Queue, ref.ID)
-	}
-	return tx.withPayload(e, m), nil
 }

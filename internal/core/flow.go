@@ -175,7 +175,7 @@ func (q *queueTx) childReprocessed(id string, m *Message) {
 		}
 	})
 	if required && failure.FailedName != "" && parent.Attempts == 0 && !parent.Meta.LostChild {
-		_ = q.tx.reprocess(failure.FailedName, queue.ReprocessOptions{Namespace: failure.Namespace}) // a refusal leaves it failed
+		_ = q.tx.reprocess(m.meta().Parent, queue.ReprocessOptions{}) // a refusal leaves it failed
 	}
 }
 

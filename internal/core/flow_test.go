@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -51,7 +50,7 @@ func TestCostOfAChildDoesNotDependOnItsSiblings(t *testing.T) {
 			touched = append(touched, f.tables.touched)
 		}
 		measure(queue.FailChange{Receipt: f.load(0)})
-		measure(queue.ReprocessChange{FailedName: "0"})
+		measure(queue.ReprocessChange{Ref: queue.Ref{Queue: "q", ID: "0"}})
 		for i := range n {
 			measure(queue.AckChange{Receipt: f.load(i), Result: []byte("1")})
 		}
@@ -134,9 +133,9 @@ func TestInterleavedRemovalsLeaveNoParentWaiting(t *testing.T) {
 						must(f.Retry(ctx, d.Receipt, queue.RetryOptions{MaxFailures: 1}))
 					}
 				case kind < 8:
-					err = byname.Reprocess(ctx, f, id, queue.ReprocessOptions{})
+					err = f.Reprocess(ctx, queue.Ref{Queue: name, ID: id})
 				case kind < 9:
-					err = byname.Purge(ctx, f, id, queue.PurgeOptions{})
+					err = f.Purge(ctx, queue.Ref{Queue: name, ID: id})
 				case kind < 11:
 					_, err = f.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: name, ID: id}})
 				default:
@@ -176,7 +175,7 @@ func TestCancelReachesChildrenBehindARunningGeneration(t *testing.T) {
 	f := newFixture(t)
 	f.putFailed("a")
 	must(f.Update(ctx, node("q", "a", node("q", "child"))))
-	f.is(byname.Reprocess(ctx, f, "a", queue.ReprocessOptions{}), nil)
+	f.is(f.Reprocess(ctx, queue.Ref{Queue: "q", ID: "a"}), nil)
 	f.load("a")
 	f.equal(must(f.Cancel(ctx, queue.Ref{Queue: "q", ID: "a"})), true)
 	f.equal(f.counts(), Counts{Processing: 1})

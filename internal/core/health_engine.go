@@ -63,7 +63,7 @@ type Share struct {
 // their sum.
 func PayloadShares(usage []Usage) (shares []Share, total int64) {
 	live := payloadShare(usage, "pending and processing", "run workers to finish the pending messages, or delete them (holdfast clear %s)", func(u Usage) int64 { return u.Live })
-	failed := payloadShare(usage, "failed", "reprocess the failed messages, or delete them (holdfast failed purge %s --all)", func(u Usage) int64 { return u.Failed })
+	failed := payloadShare(usage, "failed", "reprocess the failed messages, or delete them (holdfast purge %s --all)", func(u Usage) int64 { return u.Failed })
 	retained := payloadShare(usage, "retained", "delete the finished messages early (holdfast forget %s --until 0s)", func(u Usage) int64 { return u.Retained })
 	return []Share{live, failed, retained}, live.Bytes + failed.Bytes + retained.Bytes
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -66,7 +65,7 @@ func TestImportLocksTheQueueAndKeepsOlderMessages(t *testing.T) {
 	f.is(errOf(f.Claim(ctx, "q", queue.ClaimOptions{})), errImporting)
 	f.is(errOf(f.DeleteQueue(ctx, "q")), errImporting)
 	f.is(f.Ack(ctx, r), errImporting)
-	f.is(byname.Purge(ctx, f, "failed", queue.PurgeOptions{}), errImporting)
+	f.is(f.Purge(ctx, queue.Ref{Queue: "q", ID: "failed"}), errImporting)
 	f.is(errOf(f.Reap(ctx, queue.ReapOptions{Queues: []string{"q"}})), errImporting)
 	f.is(errOf(f.Reap(ctx, queue.ReapOptions{})), nil)
 	f.is(f.WaitDue(ctx), context.DeadlineExceeded)

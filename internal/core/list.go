@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -104,20 +105,33 @@ func (tx *Tx) peek(name string, n int) (out []queue.Entry) {
 	}
 }
 
-func (tx *Tx) show(name, id string) (out []queue.Entry, err error) {
-	q := tx.queue(name)
+func (tx *Tx) show(ref queue.Ref) (queue.Entry, error) {
+	q := tx.queue(ref.Queue)
 	q.catchUp(0)
 	q.refreshGroups(0)
-	s := q.visibleSlot(id)
-	for m := range s.messages {
-		e := tx.withPayload(tx.entry(name, id, m), m)
-		e.Blocker = q.blocker(id, s, m)
-		out = append(out, e)
+	s := q.visibleSlot(ref.ID)
+	if live := s.selected(ref.Generation); live != nil {
+		e := tx.withPayload(tx.entry(ref.Queue, ref.ID, live[0]), live[0])
+		e.Blocker = q.blocker(ref.ID, s, live[0])
+		return e, nil
 	}
-	if out == nil {
-		return nil, notFound(name, id)
+	_, n := q.outcomeNote(ref.ID, ref.Generation)
+	if !n.Listed() {
+		n = q.findFailure(ref.ID, ref.Generation)
 	}
-	return out, nil
+	e, m := q.finishedEntry(n)
+	if m == nil {
+		return e, q.notStored(ref.ID)
+	}
+	return tx.withPayload(e, m), nil
+}
+
+// notStored returns the error for a message that a retention could have kept.
+func (q *queueTx) notStored(id string) error {
+	if q.Settings.Retention == 0 {
+		return notRetained(q.name, id)
+	}
+	return notFound(q.name, id)
 }
 
 // list returns a page of live messages, starting at the sequence number from.
@@ -126,6 +140,9 @@ func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
 	page := queue.Page{Revision: tx.Revision(), Confirmed: !tx.Unconfirmed}
 	q := tx.queue(name)
 	prefixes := q.listRanges(o, q.catchUp(0))
+	if o.ID != "" {
+		return q.listID(page, from, o)
+	}
 	for skipped := 0; ; {
 		batch := tx.oldest(prefixes, from, o.Limit+1)
 		for _, e := range batch {
@@ -149,10 +166,40 @@ func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
 	}
 }
 
+// listID is list for the generations of o.ID, which are in one slot.
+func (q *queueTx) listID(page queue.Page, from uint64, o queue.ListOptions) queue.Page {
+	live := q.visibleSlot(o.ID).selected("")
+	slices.SortFunc(live, func(a, b *Message) int { return cmp.Compare(a.Seq, b.Seq) })
+	for _, m := range live {
+		e := q.tx.entry(q.name, o.ID, m)
+		switch {
+		case m.Seq < from || !matches(o, e):
+		case len(page.Entries) == o.Limit:
+			page.Next = strconv.FormatUint(m.Seq-1, 10)
+		default:
+			page.Entries = append(page.Entries, e)
+		}
+	}
+	return page
+}
+
+// inState reports whether a ListOptions.State selects a message from its indexes.
+func inState(filter, state queue.State) bool {
+	switch filter {
+	case queue.Live, queue.Finished:
+		return true
+	case queue.Pending:
+		return state != queue.Processing
+	}
+	return state == filter
+}
+
 // matches reports whether the filters of o select e.
 func matches(o queue.ListOptions, e queue.Entry) bool {
 	switch {
-	case o.State != "" && e.State != o.State:
+	case !inState(o.State, e.State):
+		return false
+	case o.ID != "" && e.ID != o.ID:
 		return false
 	case o.Key != "" && e.Key != o.Key:
 		return false
@@ -169,7 +216,9 @@ func (q *queueTx) listRanges(o queue.ListOptions, behind bool) []string {
 	case o.Key != "":
 		p := keyPrefix(q.name, o.Key)
 		return []string{p + rankLeased, p + rankQueued, p + rankAbsent}
-	case o.State == "":
+	case o.State == queue.Pending:
+		states = []queue.State{queue.Ready, queue.Scheduled, queue.Blocked}
+	case o.State == queue.Live:
 		states = []queue.State{queue.Ready, queue.Scheduled, queue.Blocked, queue.Processing}
 	case o.State == queue.Ready && behind:
 		states = append(states, queue.Scheduled)
@@ -177,17 +226,11 @@ func (q *queueTx) listRanges(o queue.ListOptions, behind bool) []string {
 	return q.inStates(slices.DeleteFunc(states, q.hides)...)
 }
 
-// listFailed returns a page of failed messages, with the same bound as list.
-func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.Page {
+// listFailed returns a page of a namespace, with the same bound as list.
+func (tx *Tx) listFailed(r nameRange, o queue.ListOptions) queue.Page {
 	page := queue.Page{Revision: tx.Revision(), Confirmed: !tx.Unconfirmed}
-	table := failedTable + " " // its keys continue with the namespace and the name
-	if filter.Queue != "" {
-		table = prefix(originIndex, filter.Queue)
-	}
-	p := table
-	if !filter.AllNamespaces {
-		p += filter.Namespace + " "
-	}
+	table := nameIndex(r.Queue)
+	p := table + r.Namespace + " "
 	last := ""
 	skipped := 0
 	for key, record := range tx.scan(after(p+o.After), end(p)) {
@@ -212,13 +255,34 @@ func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.P
 	return page
 }
 
-func (tx *Tx) showFailed(namespace, name string) (queue.Entry, error) {
-	f, err := tx.failed(namespace, name)
-	if err != nil {
-		return queue.Entry{}, err
+// listNamed returns a page of the messages that have failed as o.FailedName. Each
+// namespace has at most one.
+func (tx *Tx) listNamed(r nameRange, o queue.ListOptions) queue.Page {
+	page := queue.Page{Revision: tx.Revision(), Confirmed: !tx.Unconfirmed}
+	namespaces := []string{r.Namespace}
+	if r.AllNamespaces {
+		namespaces = tx.namespaces(r.Queue)
 	}
-	if tx.queue(f.Queue).hides(queue.Failed) {
-		return queue.Entry{}, notFailed(name)
+	last := ""
+	for _, namespace := range namespaces {
+		cursor := o.FailedName
+		if r.AllNamespaces {
+			cursor = namespace + " " + cursor
+		}
+		f, ok := get[Failed](tx, failedKey(namespace, o.FailedName))
+		if !ok || cursor <= o.After || r.Queue != "" && f.Queue != r.Queue {
+			continue
+		}
+		entry := tx.failedEntry(namespace, o.FailedName, f)
+		if tx.queue(f.Queue).hides(queue.Failed) || !matches(o, entry) {
+			continue
+		}
+		if len(page.Entries) == o.Limit {
+			page.Next = last
+			break
+		}
+		page.Entries = append(page.Entries, entry)
+		last = cursor
 	}
-	return tx.withPayload(tx.failedEntry(namespace, name, f), f.Message), nil
+	return page
 }

@@ -116,8 +116,8 @@ func (q *queueTx) outcomeNote(id, generation string) (name string, n OutcomeNote
 
 // failedOf returns the failed record that an outcome points to.
 func (tx *Tx) failedOf(n OutcomeNote) Failed {
-	f, err := tx.failed(n.Namespace, n.FailedName)
-	if err != nil || f.Message.Generation != n.Generation {
+	f, ok := get[Failed](tx, failedKey(n.Namespace, n.FailedName))
+	if !ok || f.Message.Generation != n.Generation {
 		abortIf(inconsistent("the outcome of %s has no failed message", n.ID))
 	}
 	return f

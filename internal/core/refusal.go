@@ -14,6 +14,7 @@ func Refusals() map[string]any {
 	return map[string]any{
 		"duplicate":         duplicate,
 		"notFound":          notFound,
+		"notRetained":       notRetained,
 		"messageLeased":     messageLeased,
 		"keyBusy":           keyBusy,
 		"otherStore":        otherStore,
@@ -111,6 +112,15 @@ func notFound(name, id string) error {
 	return fmt.Errorf("%s/%s: %w", name, id, queue.ErrNotFound)
 }
 
+func notRetained(name, id string) error {
+	return fmt.Errorf("%w; %s", notFound(name, id), noRetention(name))
+}
+
+func noRetention(name string) string {
+	return fmt.Sprintf("queue %s does not retain completed or cancelled messages; to keep them from now on, "+
+		"set Settings.Retention (holdfast set --queue %[1]s retention=24h)", name)
+}
+
 func messageLeased(name, id string, attempt uint64, l *Lease) error {
 	label := ""
 	if l.Label != "" {
@@ -131,12 +141,12 @@ func failedExists(failedName, name, id string) error {
 	return fmt.Errorf("the name %q is taken by %s/%s: %w", failedName, name, id, queue.ErrFailedExists)
 }
 
-func notFailed(failedName string) error {
-	return fmt.Errorf("%q: %w", failedName, queue.ErrNotFailed)
+func notFailed(name, id string) error {
+	return fmt.Errorf("%s/%s: %w", name, id, queue.ErrNotFailed)
 }
 
-func failedAgain(failedName string) error {
-	return fmt.Errorf("%q has failed again since it was selected: %w", failedName, queue.ErrNotFailed)
+func failedAgain(name, id string) error {
+	return fmt.Errorf("%s/%s has failed again since it was selected: %w", name, id, queue.ErrNotFailed)
 }
 
 func inFlight(name, id string) error {

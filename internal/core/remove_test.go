@@ -36,13 +36,13 @@ func TestInterruptedRemoval(t *testing.T) {
 				f.is(f.check(), nil)
 
 				// Reads already show the final result.
-				status, all := f.status(), queue.ListOptions{Limit: rules.MaxClaim}
+				status := f.status()
 				f.equal(f.counts(), left)
-				f.equal(len(must(f.List(ctx, "q", all)).Entries), int(left.Processing))
-				f.equal(len(must(f.ListFailed(ctx, queue.FailedFilter{}, all)).Entries), int(left.Failed))
-				f.equal(errOf(f.LookupFailed(ctx, "99", queue.FailedFilter{})) == nil, left.Failed > 0)
+				f.equal(len(must(f.List(ctx, "q", queue.ListOptions{State: queue.Live, Limit: rules.MaxClaim})).Entries), int(left.Processing))
+				f.equal(len(must(f.List(ctx, "", queue.ListOptions{Namespace: new(""), Limit: rules.MaxClaim})).Entries), int(left.Failed))
+				f.equal(errOf(f.Show(ctx, queue.Ref{Queue: "q", ID: "99"})) == nil, left.Failed > 0)
 				f.equal(len(must(f.Peek(ctx, "q", 1))), 0)
-				f.is(errOf(f.Show(ctx, "q", fmt.Sprint(2*n-1))), queue.ErrNotFound)
+				f.is(errOf(f.Show(ctx, queue.Ref{Queue: "q", ID: fmt.Sprint(2*n - 1)})), queue.ErrNotFound)
 				f.is(f.WaitDue(ctx), context.DeadlineExceeded)
 
 				// The next change finishes the removal and is not caught by it.

@@ -57,7 +57,7 @@ func (tx *Tx) forget(ref queue.Ref) error {
 	q := tx.writable(ref.Queue)
 	name, n := q.outcomeNote(ref.ID, ref.Generation)
 	if n.Message == nil {
-		return notFound(ref.Queue, ref.ID)
+		return q.notStored(ref.ID)
 	}
 	q.dropNote(name)
 	return nil

@@ -30,6 +30,11 @@ type Borrower interface {
 	BorrowsPayloads()
 }
 
+// A StatusScanner is a Runner that reads the status itself, in several operations.
+type StatusScanner interface {
+	ScanStatus(ctx context.Context, o queue.StatusOptions) (queue.Status, error)
+}
+
 // Op is one atomic operation.
 type Op struct {
 	Apply    func(*Tx) error

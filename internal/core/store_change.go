@@ -80,11 +80,11 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
 		change = c
 		kind = Grow
-		err = checkFailed(c.Options.Namespace, c.FailedName)
+		err = validate.Ref(c.Ref)
 	case queue.PurgeChange:
 		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
 		change = c
-		err = checkFailed(c.Options.Namespace, c.FailedName)
+		err = validate.Ref(c.Ref)
 	case queue.PauseChange:
 		kind = Grow
 		err = cmp.Or(rules.CheckQueue(c.Queue), validate.PauseOptions(c.Options))
@@ -168,10 +168,6 @@ func (s *Client) preparePayload(op *Op, payload []byte) ([]byte, error) {
 	return bytes.Clone(payload), nil
 }
 
-func checkFailed(namespace, name string) error {
-	return cmp.Or(rules.CheckNamespace(namespace), rules.CheckFailedName(name))
-}
-
 // apply runs the transition for a prepared change.
 func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 	switch c := change.(type) {
@@ -205,9 +201,9 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 	case queue.ReapChange:
 		out.Returned, err = tx.reapOne(c.Receipt, c.MaxExpiries)
 	case queue.ReprocessChange:
-		err = tx.reprocess(c.FailedName, c.Options)
+		err = tx.reprocess(c.Ref, c.Options)
 	case queue.PurgeChange:
-		err = tx.purge(c.Options.Namespace, c.FailedName, c.Options.Only)
+		err = tx.purge(c.Ref, c.Options.Only)
 	case queue.PauseChange:
 		tx.pause(c.Queue, c.Options)
 	case queue.CursorChange:

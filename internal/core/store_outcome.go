@@ -145,3 +145,15 @@ func (s *Client) Cancel(ctx context.Context, ref queue.Ref) (running bool, err e
 	_ = sweep(ctx, s.runner)
 	return running, nil
 }
+
+// Reprocess implements queue.Store.
+func (s *Client) Reprocess(ctx context.Context, ref queue.Ref) error {
+	_, err := s.change(ctx, queue.ReprocessChange{Ref: ref, Options: queue.ReprocessOptions{Doubtful: true}})
+	return err
+}
+
+// Purge implements queue.Store.
+func (s *Client) Purge(ctx context.Context, ref queue.Ref) error {
+	_, err := s.change(ctx, queue.PurgeChange{Ref: ref})
+	return err
+}

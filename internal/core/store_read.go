@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"example.com/holdfast/internal/rules"
@@ -38,23 +36,6 @@ func checkLimit(limit int) error {
 	return nil
 }
 
-const defaultPage = 100
-
-func checkFilter(o queue.ListOptions) error {
-	return cmp.Or(rules.CheckText("key", o.Key), validate.Group(o.Group), validate.Kind(o.Kind))
-}
-
-func checkNoTimeRange(o queue.ListOptions) error {
-	const reason = "applies only to a listing of finished messages"
-	switch {
-	case !o.Since.IsZero():
-		return invalidField("Since", reason)
-	case !o.Until.IsZero():
-		return invalidField("Until", reason)
-	}
-	return nil
-}
-
 // Cursor implements queue.Store.
 func (s *Client) Cursor(ctx context.Context, name string) (string, error) {
 	return read(ctx, s, rules.CheckQueue(name), call("cursor", name), func(tx *Tx) (string, error) {
@@ -72,75 +53,17 @@ func (s *Client) Peek(ctx context.Context, name string, n int) ([]queue.Entry, e
 }
 
 // Show implements queue.Store.
-func (s *Client) Show(ctx context.Context, name, id string) ([]queue.Entry, error) {
-	err := cmp.Or(rules.CheckQueue(name), rules.CheckID(id))
-	return read(ctx, s, err, call("show", name, id), func(tx *Tx) ([]queue.Entry, error) {
-		return tx.show(name, id)
-	})
-}
-
-// List implements queue.Store.
-func (s *Client) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
-	if o.State != "" && stateIndexes[o.State] == nil {
-		return queue.Page{}, fmt.Errorf("state %q must be ready, scheduled, blocked or processing (finished messages are listed separately): %w", o.State, queue.ErrInvalid)
-	}
-	var from uint64
-	if o.After != "" {
-		last, err := strconv.ParseUint(o.After, 10, 53)
-		if err != nil {
-			return queue.Page{}, invalidCursor(o.After)
-		}
-		from = last + 1
-	}
-	o.Limit = cmp.Or(o.Limit, defaultPage)
-	err := cmp.Or(rules.CheckQueue(name), checkLimit(o.Limit), checkFilter(o), checkNoTimeRange(o))
-	return read(ctx, s, err, call("list", name, from, o), func(tx *Tx) (queue.Page, error) {
-		return tx.list(name, from, o), nil
-	})
-}
-
-// ListFailed implements queue.Store.
-func (s *Client) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.ListOptions) (queue.Page, error) {
-	if o.State != "" && o.State != queue.Failed {
-		return queue.Page{}, fmt.Errorf("state %q does not apply to failed messages: %w", o.State, queue.ErrInvalid)
-	}
-	o.Limit = cmp.Or(o.Limit, defaultPage)
-	err := cmp.Or(checkLimit(o.Limit), rules.CheckNamespace(f.Namespace), checkFilter(o), checkNoTimeRange(o), checkFailedCursor(f, o.After))
-	if f.Queue != "" {
-		err = cmp.Or(err, rules.CheckQueue(f.Queue))
-	}
-	return read(ctx, s, err, call("listFailed", f, o), func(tx *Tx) (queue.Page, error) {
-		return tx.listFailed(f, o), nil
-	})
-}
-
-// checkFailedCursor accepts a failed name. In a listing of all namespaces, the
-// namespace and a space come first.
-func checkFailedCursor(f queue.FailedFilter, cursor string) error {
-	namespace := ""
-	name := cursor
-	if f.AllNamespaces {
-		namespace, name, _ = strings.Cut(cursor, " ")
-	}
-	if cursor != "" && checkFailed(namespace, name) != nil {
-		return invalidCursor(cursor)
-	}
-	return nil
-}
-
-func invalidCursor(cursor string) error {
-	return fmt.Errorf("the cursor %.200q is not from an earlier page: %w", cursor, queue.ErrInvalid)
-}
-
-// LookupFailed implements queue.Store.
-func (s *Client) LookupFailed(ctx context.Context, name string, f queue.FailedFilter) (queue.Entry, error) {
-	return read(ctx, s, checkFailed(f.Namespace, name), call("showFailed", f.Namespace, name), func(tx *Tx) (queue.Entry, error) {
-		return tx.showFailed(f.Namespace, name)
+func (s *Client) Show(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
+	return read(ctx, s, validate.Ref(ref), call("show", ref), func(tx *Tx) (queue.Entry, error) {
+		return tx.show(ref)
 	})
 }
 
 // Status implements queue.Store.
 func (s *Client) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+	if r, ok := s.runner.(StatusScanner); ok {
+		return r.ScanStatus(ctx, o)
+	}
 	return read(ctx, s, CheckQueues(o.Queues), call("status", o.Queues), func(tx *Tx) (queue.Status, error) {
 		return tx.Status(o.Queues), nil
 	})

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
@@ -18,21 +17,21 @@ func TestEveryReadErrorRollsBack(t *testing.T) {
 	for _, call := range []func() error{
 		f.check,
 		func() error { return errOf(f.Status(ctx, queue.StatusOptions{})) },
-		func() error { return errOf(f.List(ctx, "q", queue.ListOptions{})) },
-		func() error { return errOf(f.ListFailed(ctx, queue.FailedFilter{Queue: "q"}, queue.ListOptions{})) },
+		func() error { return errOf(f.List(ctx, "q", queue.ListOptions{State: queue.Live})) },
+		func() error { return errOf(f.List(ctx, "q", queue.ListOptions{Namespace: new("")})) },
 		func() error {
 			return f.write(func(tx *Tx) error { return errOf(tx.reap(must(validate.ReapOptions(queue.ReapOptions{})))) })
 		},
 		f.reap, // only sweeps
 		func() error { return errOf(f.Children(ctx, queue.Ref{Queue: "q", ID: "parent"})) },
-		func() error { return byname.Reprocess(ctx, f, "lost", queue.ReprocessOptions{}) },
+		func() error { return f.Reprocess(ctx, queue.Ref{Queue: "q", ID: "lost"}) },
 		func() error { return errOf(f.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "q", ID: "live"}})) },
 		func() error {
 			return errOf(f.EnqueueBatch(ctx, "q", []queue.Message{message("new", "k", 0), message("head", "", 0)}))
 		},
 		func() error {
 			return errOf(f.Update(ctx,
-				queue.ExtendChange{Receipt: r}, queue.FailChange{Receipt: r}, queue.ReprocessChange{FailedName: "failed"},
+				queue.ExtendChange{Receipt: r}, queue.FailChange{Receipt: r}, queue.ReprocessChange{Ref: queue.Ref{Queue: "q", ID: "failed"}},
 				queue.ClaimChange{Queue: "q", Options: queue.ClaimOptions{Max: 3}}))
 		},
 		func() error { return errOf(f.DeleteQueue(ctx, "q")) },

@@ -76,14 +76,14 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		c := queue.ReapChange{Receipt: r, MaxExpiries: p.Uint64N(3)}
 		return c, "Reap", []any{queue.ReapOptions{Receipt: &r, MaxExpiries: c.MaxExpiries}}
 	case kind < 28:
-		o := queue.ReprocessOptions{Namespace: p.namespace(), WithoutChildren: p.flip(), FromStart: p.flip()}
-		c := queue.ReprocessChange{FailedName: p.failedName(), Options: o}
+		o := queue.ReprocessOptions{WithoutChildren: p.flip(), FromStart: p.flip()}
+		c := queue.ReprocessChange{Ref: p.failedRef(), Options: o}
 		if p.IntN(3) == 0 {
 			return c, "Reprocess", []any{p.ref()}
 		}
 		return c, "Update", []any{c}
 	case kind < 29:
-		c := queue.PurgeChange{FailedName: p.failedName(), Options: queue.PurgeOptions{Namespace: p.namespace()}}
+		c := queue.PurgeChange{Ref: p.failedRef()}
 		if p.IntN(3) == 0 {
 			return c, "Purge", []any{p.ref()}
 		}
@@ -251,6 +251,11 @@ func (p *program) flip() bool        { return p.IntN(2) == 0 }
 
 func (p *program) queues() []string {
 	return pick(p, nil, queues[:1], queues[1:], []string{queues[1], "unknown", queues[0], queues[1]})
+}
+
+func (p *program) failedRef() queue.Ref {
+	r := recent(p, p.failures)
+	return pick(p, p.ref(), recent(p, p.parents), r, r, queue.Ref{Queue: r.Queue, ID: r.ID})
 }
 
 func (p *program) failedName() string {

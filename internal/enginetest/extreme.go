@@ -106,8 +106,6 @@ var storeMethods = methodsOf(reflect.TypeFor[queue.Store]())
 func (p *program) extremeCall(m reflect.Method) extremeCall {
 	texts := []string{p.queue(), p.id()}
 	switch m.Name {
-	case "LookupFailed":
-		texts[0] = recent(p, p.failedNames)
 	case "RunPeriodic", "DeletePeriodic":
 		texts[1] = p.periodicName()
 	}
@@ -130,6 +128,10 @@ func (p *program) extremeCall(m reflect.Method) extremeCall {
 		}
 	}
 	return c
+}
+
+func (c extremeCall) listsByName() bool {
+	return c.method == "List" && c.args[1].Interface().(queue.ListOptions).Namespace != nil
 }
 
 func (c extremeCall) String() string {
@@ -219,7 +221,7 @@ func (p *program) perform(c extremeCall) (text string, _ error) {
 		return "", fmt.Errorf("it changed the store although it returned %.500v", refusal)
 	}
 	// Failed names sort differently in each store, and engines add findings.
-	if c.method != "ListFailed" && c.method != "Health" {
+	if !c.listsByName() && c.method != "Health" {
 		text += " " + generatedID.ReplaceAllString(p.format(result), "UUID")
 	}
 	return text + " " + p.format(after), nil

@@ -100,7 +100,7 @@ func (p *program) step(n int) []string {
 			p.list(name, queue.ListOptions{})
 		}
 		for _, namespace := range namespaces {
-			p.listFailed(queue.FailedFilter{Namespace: namespace}, queue.ListOptions{})
+			p.listFailed("", namespace, queue.ListOptions{})
 		}
 	}
 	return p.lines
@@ -215,21 +215,22 @@ func (p *program) read() {
 	case 0:
 		p.call("Peek", name, p.count())
 	case 1:
-		p.call("Show", name, p.id())
+		p.call("Show", queue.Ref{Queue: name, ID: p.id()})
+		p.list(name, queue.ListOptions{ID: p.id(), Limit: 1})
 	case 2:
-		p.call("ShowFailed", p.ref())
-		p.call("LookupFailed", p.failedName(), queue.FailedFilter{Namespace: p.namespace()})
+		p.call("Show", p.failedRef())
+		p.list(pick(p, "", name), queue.ListOptions{FailedName: p.failedName(), Limit: 1})
 	case 3:
 		p.call("Cursor", name)
-		p.call("ShowFinished", p.ref())
+		p.call("Show", p.ref())
 		p.listFinished(pick(p, "", name), page)
 	case 4:
 		p.call("Status", queue.StatusOptions{Queues: p.queues()})
 	case 5:
-		page.State = pick(p, "", queue.Ready, queue.Scheduled, queue.Blocked, queue.Processing)
-		p.list(name, page)
+		page.State = pick(p, "", queue.Live, queue.Pending, queue.Ready, queue.Scheduled, queue.Blocked, queue.Processing)
+		p.list(pick(p, "", name, name), page)
 	case 6:
-		p.listFailed(queue.FailedFilter{Namespace: p.namespace(), Queue: pick(p, "", name)}, page)
+		p.listFailed(pick(p, "", name), p.namespace(), page)
 	case 7:
 		names := pick(p, nil, []any{name})
 		p.call("NextDue", names...)
@@ -252,8 +253,7 @@ func (p *program) read() {
 	case 13:
 		p.call("Health", queue.HealthOptions{Queues: p.queues(), MaxWait: pick(p, 0, time.Millisecond, time.Minute)})
 	case 14: // mostly a pending message, which has a blocker
-		ref := p.ref()
-		p.call("Show", ref.Queue, ref.ID)
+		p.call("Show", p.ref())
 	}
 }
 
@@ -265,22 +265,20 @@ func (p *program) list(name string, o queue.ListOptions) {
 }
 
 func (p *program) listFinished(name string, o queue.ListOptions) {
-	o.State = pick(p, "", pick(p, validate.FinishedStates...))
+	o.State = pick(p, queue.Finished, pick(p, validate.FinishedStates...))
 	o.Since = pick(p, time.Time{}, p.clock.Now().Add(-2*time.Minute))
 	o.Until = pick(p, time.Time{}, p.clock.Now())
-	for more := true; more; more = o.After != "" {
-		page, _ := p.call("ListFinished", name, o)
-		o.After = page.(queue.Page).Next
-	}
+	p.list(name, o)
 }
 
 // listFailed records all pages as one set. Names that contain a generation sort
 // differently in each store.
-func (p *program) listFailed(f queue.FailedFilter, o queue.ListOptions) {
-	line := "ListFailed" + p.format([]any{f, o})
+func (p *program) listFailed(name, namespace string, o queue.ListOptions) {
+	line := "List" + p.format([]any{name, namespace, o})
+	o.Namespace = &namespace
 	var names, entries []string
 	for more := true; more; more = o.After != "" {
-		page, err := p.store.ListFailed(p.ctx, f, o)
+		page, err := p.store.List(p.ctx, name, o)
 		for _, e := range page.Entries {
 			names = append(names, e.FailedName)
 			entries = append(entries, p.format(e))

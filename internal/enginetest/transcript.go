@@ -23,6 +23,7 @@ type transcript struct {
 	receipts          []queue.Receipt
 	failedNames       []string
 	enqueued, parents []queue.Ref
+	failures          []queue.Ref
 }
 
 // engineFields lists the fields whose values an engine may choose.
@@ -68,6 +69,7 @@ func (t *transcript) record(ctx context.Context, s queue.Store, method string, a
 	}
 	if name, _ := result.(string); method == "Fail" && name != "" {
 		t.failedNames = append(t.failedNames, name)
+		t.failures = append(t.failures, args[0].(queue.Receipt).Ref())
 	}
 	return result, err
 }
@@ -143,6 +145,7 @@ func (t *transcript) writeStruct(b *strings.Builder, v reflect.Value) {
 	case queue.Returned:
 		if x.FailedName != "" {
 			t.failedNames = append(t.failedNames, x.FailedName)
+			t.failures = append(t.failures, queue.Ref{Queue: x.Queue, ID: x.ID})
 		}
 	}
 	b.WriteString(v.Type().Name() + "{")

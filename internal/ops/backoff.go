@@ -15,11 +15,8 @@ func DefaultRetryDelay(ctx context.Context, s queue.Store, r queue.Receipt) time
 	// If the message cannot be read, count every earlier attempt as a failure
 	// and let the retry itself report what is wrong.
 	failures := max(r.Attempt, 1) - 1
-	entries, _ := s.Show(ctx, r.Queue, r.ID)
-	for _, e := range entries {
-		if e.Generation == r.Generation {
-			failures -= min(failures, e.Uncounted+e.Expiries)
-		}
+	if e, err := s.Show(ctx, r.Ref()); err == nil {
+		failures -= min(failures, e.Uncounted+e.Expiries)
 	}
 	longest := rules.Doubled(rules.DefaultBase, rules.DefaultMaxDelay, failures)
 	return max(time.Millisecond, rand.N(longest+1))

@@ -77,10 +77,10 @@ const (
 // Change returns the change that applies a to t.
 func (a Action) Change(t Target) queue.Change {
 	if a == Purge {
-		return queue.PurgeChange{FailedName: t.FailedName, Options: queue.PurgeOptions{Namespace: t.Namespace, Only: t.failure}}
+		return queue.PurgeChange{Ref: t.ref(), Options: queue.PurgeOptions{Only: t.failure}}
 	}
-	o := queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure, WithoutChildren: t.WithoutChildren, FromStart: t.FromStart, Doubtful: t.AcceptDoubtful}
-	return queue.ReprocessChange{FailedName: t.FailedName, Options: o}
+	o := queue.ReprocessOptions{Only: t.failure, WithoutChildren: t.WithoutChildren, FromStart: t.FromStart, Doubtful: t.AcceptDoubtful}
+	return queue.ReprocessChange{Ref: t.ref(), Options: o}
 }
 
 // refusals are the errors that concern one message and not the whole store.

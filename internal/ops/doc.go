@@ -1,5 +1,5 @@
 // Package ops has the operations that the command and the HTTP server share. It
-// searches a store's messages, groups failures by error, reprocesses or purges
+// searches a store's messages, counts failures by error, reprocesses or purges
 // them in bulk, chooses the delay of a retry, and resolves commits whose
 // outcome is unknown.
 //

@@ -3,6 +3,7 @@ package ops
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -12,8 +13,8 @@ import (
 
 // Find looks up an exact ID or failed name in the queues of st, without a scan.
 // For each queue it returns the live generations, or else the one that ended
-// last. It adds the messages that failed under that name, or a name generated
-// from it, in the namespaces that the queues use now.
+// last. It adds the messages that failed under that name, and those with a name
+// generated from it in the namespaces that the queues use now.
 func Find(ctx context.Context, s queue.Store, st queue.Status, id string) (found []queue.Outcome, err error) {
 	add := func(entries ...queue.Entry) {
 		for _, e := range entries {
@@ -38,29 +39,28 @@ func Find(ctx context.Context, s queue.Store, st queue.Status, id string) (found
 			found = append(found, out)
 		}
 		if out.State.Live() {
-			live, err := s.Show(ctx, name, id)
-			if err != nil && !errors.Is(err, queue.ErrNotFound) {
+			live, err := s.List(ctx, name, queue.ListOptions{State: queue.Live, ID: id})
+			if err != nil {
 				return nil, err
 			}
-			add(live...)
+			add(live.Entries...)
 		}
 	}
 	if rules.CheckFailedName(id) != nil {
 		return found, nil
 	}
+	named, err := s.List(ctx, "", queue.ListOptions{FailedName: id})
+	if err != nil {
+		return nil, err
+	}
+	add(named.Entries...)
+	if !validID {
+		return found, nil
+	}
 	for _, namespace := range slices.Sorted(maps.Keys(namespaces)) {
-		in := queue.FailedFilter{Namespace: namespace}
-		if e, err := s.LookupFailed(ctx, id, in); err == nil {
-			add(e)
-		} else if !errors.Is(err, queue.ErrNotFailed) {
-			return nil, err
-		}
-		if !validID {
-			continue
-		}
 		// Within a namespace the cursor is a failed name. This is the first valid one
 		// of the form ID~generation.
-		p, err := s.ListFailed(ctx, in, queue.ListOptions{After: id + "~-"})
+		p, err := s.List(ctx, "", queue.ListOptions{Namespace: &namespace, After: id + "~-"})
 		if err != nil {
 			return nil, err
 		}
@@ -77,33 +77,66 @@ func outcomeOf(e queue.Entry) queue.Outcome {
 	return out
 }
 
-// Show returns the outcome of a generation and, if it is live, failed or retained,
-// its entry with the payload.
-func Show(ctx context.Context, s queue.Store, ref queue.Ref) (queue.Outcome, *queue.Entry, error) {
-	for { // until the message stays in place between the two reads
-		out, err := s.Outcome(ctx, ref)
-		entries := make([]queue.Entry, 1)
-		switch {
-		case err == nil && out.State.Live():
-			entries, err = s.Show(ctx, ref.Queue, ref.ID)
-		case err == nil && out.FailedName != "":
-			entries[0], err = s.LookupFailed(ctx, out.FailedName, queue.FailedFilter{Namespace: out.Namespace})
-		case err == nil && out.State != queue.Unknown && out.State != queue.Failed:
-			e, err := s.ShowFinished(ctx, out.Ref)
-			if errors.Is(err, queue.ErrNotFound) { // its retention is over, or a removal has not reached it
-				return out, nil, nil
-			}
-			return out, &e, err
-		default:
-			return out, nil, err
-		}
-		if err != nil && !errors.Is(err, queue.ErrNotFound) && !errors.Is(err, queue.ErrNotFailed) {
-			return out, nil, err
-		}
-		for _, e := range entries {
-			if e.Ref() == out.Ref {
-				return outcomeOf(e), &e, nil
-			}
-		}
+// Failure returns the failed message that ref selects, or queue.ErrNotFailed. A ref
+// without a generation selects the latest failure.
+func Failure(ctx context.Context, s queue.Store, ref queue.Ref) (queue.Entry, error) {
+	e, err := s.Show(ctx, ref)
+	switch {
+	case err == nil && e.State == queue.Failed:
+		return e, nil
+	case err != nil && !errors.Is(err, queue.ErrNotFound):
+		return e, err
 	}
+	// A newer generation can hide the failure from Show.
+	o := queue.ListOptions{State: queue.Failed, ID: ref.ID, Limit: 1}
+	for more := ref.Generation == ""; more; more = o.After != "" {
+		p, err := s.List(ctx, ref.Queue, o)
+		if err != nil {
+			return queue.Entry{}, err
+		}
+		if len(p.Entries) > 0 {
+			return p.Entries[0], nil
+		}
+		o.After = p.Next
+	}
+	return queue.Entry{}, fmt.Errorf("%s/%s: %w", ref.Queue, ref.ID, queue.ErrNotFailed)
+}
+
+// Named returns the message that has a failed name, without its payload, or
+// queue.ErrNotFailed.
+func Named(ctx context.Context, s queue.Store, namespace, name string) (queue.Entry, error) {
+	if err := rules.CheckFailedName(name); err != nil {
+		return queue.Entry{}, err
+	}
+	p, err := s.List(ctx, "", queue.ListOptions{FailedName: name, Namespace: &namespace})
+	if err != nil {
+		return queue.Entry{}, err
+	}
+	if len(p.Entries) == 0 {
+		return queue.Entry{}, fmt.Errorf("%q: %w", name, queue.ErrNotFailed)
+	}
+	return p.Entries[0], nil
+}
+
+// Show returns the outcome of a generation and, if it is live, failed or retained,
+// its entry with the payload. If the store knows neither, the outcome has the
+// state Unknown and the error wraps queue.ErrNotFound.
+func Show(ctx context.Context, s queue.Store, ref queue.Ref) (queue.Outcome, *queue.Entry, error) {
+	e, err := s.Show(ctx, ref)
+	if errors.Is(err, queue.ErrNotFound) {
+		missing := err
+		out, err := s.Outcome(ctx, ref)
+		if err == nil && out.State == queue.Unknown {
+			err = missing
+		}
+		return out, nil, err
+	}
+	if err != nil || e.State.Live() || e.State == queue.Failed {
+		return outcomeOf(e), &e, err
+	}
+	out, err := s.Outcome(ctx, e.Ref()) // for the result or the reason
+	if out.State == queue.Unknown {     // the retention has just ended
+		out = outcomeOf(e)
+	}
+	return out, &e, err
 }

@@ -110,8 +110,8 @@ func isCode(previous, gap, word, rest string) bool {
 	return (numbered || codeRE.MatchString(previous)) && word == strings.ToUpper(word)
 }
 
-// groupID returns the ID of the group with this pattern.
-func groupID(pattern string) string {
+// patternID returns the ID of a pattern.
+func patternID(pattern string) string {
 	sum := sha256.Sum256([]byte(shape(pattern)))
 	return fmt.Sprintf("%x", sum[:6])
 }

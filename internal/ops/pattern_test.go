@@ -52,7 +52,7 @@ func TestGrouping(t *testing.T) {
 	seen := map[string]string{}
 	for _, row := range rows {
 		pattern := func(text string) string { return Pattern(queue.Entry{ID: "welcome-ann", Error: text}) }
-		id := groupID(pattern(row[0]))
+		id := patternID(pattern(row[0]))
 		if other, ok := seen[id]; ok {
 			t.Errorf("%q and %q share a group", row[0], other)
 		}
@@ -63,7 +63,7 @@ func TestGrouping(t *testing.T) {
 					t.Errorf("a search for %q misses %q", shown, text)
 				}
 			}
-			if groupID(pattern(text)) != id {
+			if patternID(pattern(text)) != id {
 				t.Errorf("%q has the pattern %q, want %q", text, pattern(text), pattern(row[0]))
 			}
 		}

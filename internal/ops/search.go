@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
 	"example.com/holdfast/internal/rules"
-	"example.com/holdfast/internal/validate"
 	"example.com/holdfast/queue"
 )
 
@@ -20,7 +18,7 @@ const batchSize = 1000
 // A Filter selects messages. A message must match every field that is set.
 type Filter struct {
 	Queue string
-	State queue.State // or [Finished]. Empty: live or failed
+	State queue.State // as in queue.ListOptions
 	Key   string
 	Group string
 	Kind  string
@@ -28,20 +26,29 @@ type Filter struct {
 
 	Since, Until time.Time // as in queue.ListOptions; they select finished messages only
 
-	ErrorGroup string  // the ID of a [FailureGroup]; selects failed messages only
-	Damaged    bool    // selects the failed messages that have Entry.Damaged
-	Namespace  *string // of failed messages
+	// These select failed messages only.
+	Pattern    string // the ID of an [ErrorPattern]
+	Damaged    bool   // those that have Entry.Damaged
+	FailedName string
+	Namespace  *string
 }
 
-// Finished is the Filter.State for all the states in which a message can end.
-const Finished queue.State = "finished"
-
-// OnlyFinished reports whether f selects only messages that have ended.
-func (f Filter) OnlyFinished() bool {
-	if f.State == "" {
-		return !f.Since.IsZero() || !f.Until.IsZero()
+// Selected returns the state that f lists. Unless it is given, the other fields
+// imply it. Empty: live and failed messages.
+func (f Filter) Selected() queue.State {
+	switch {
+	case f.State != "":
+		return f.State
+	case f.onlyFailed():
+		return queue.Failed
+	case !f.Since.IsZero() || !f.Until.IsZero():
+		return queue.Finished
 	}
-	return !f.State.Live()
+	return ""
+}
+
+func (f Filter) onlyFailed() bool {
+	return f.Pattern != "" || f.Damaged || f.FailedName != "" || f.Namespace != nil
 }
 
 // minRandomMatch is the shortest text that may match part of a UUID or a
@@ -76,7 +83,7 @@ func (f Filter) matcher() func(queue.Entry) bool {
 		if !contains(e.ID) && !contains(name) && !contains(e.Key) && !inError(e) {
 			return false
 		}
-		return f.ErrorGroup == "" || f.ErrorGroup == groupID(Pattern(e))
+		return f.Pattern == "" || f.Pattern == patternID(Pattern(e))
 	}
 }
 
@@ -86,37 +93,25 @@ type Page struct {
 	Scanned int // messages examined
 }
 
-// finishedSource stands for the finished messages in a list of queue names. It sorts
-// before every name.
-const finishedSource = ""
-
-// Search returns up to limit matching messages that follow the cursor after.
-// Finished messages come first, newest first; live ones follow by queue
-// and enqueue order. Search stops early once it has examined about budget
+// Search returns up to limit matching messages that follow the cursor after, in
+// the order of queue.Store.List. It stops early once it has examined about budget
 // messages, so only an empty Next marks the end.
 func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, budget int) (Page, error) {
-	first, position, ok := strings.Cut(after, ":")
-	if !ok && after != "" {
-		return Page{}, fmt.Errorf("the cursor %q is not from an earlier page: %w", after, queue.ErrInvalid)
+	o := queue.ListOptions{
+		After: after, Limit: batchSize, State: f.Selected(), Key: f.Key, Group: f.Group, Kind: f.Kind,
+		Since: f.Since, Until: f.Until, FailedName: f.FailedName,
 	}
-	sources, confirmed, err := f.sources(ctx, s)
-	if err != nil {
-		return Page{}, err
+	if f.onlyFailed() && o.State != queue.Failed {
+		return Page{}, fmt.Errorf("pattern, damaged, failed name and namespace select failed messages, not %s ones: %w", o.State, queue.ErrInvalid)
 	}
-	start, found := slices.BinarySearch(sources, first)
-	sources = sources[start:]
-	if !found {
-		position = ""
-	}
-	out := Page{Page: queue.Page{Confirmed: confirmed}}
+	out := Page{Page: queue.Page{Confirmed: true}}
 	match := f.matcher()
-	size := batchSize
-	for len(sources) > 0 && len(out.Entries) < limit && budget > 0 {
+	for len(out.Entries) < limit && budget > 0 {
 		wanted := limit - len(out.Entries)
-		if f.Text == "" && f.ErrorGroup == "" && !f.Damaged && f.Namespace == nil {
-			size = min(wanted, batchSize)
+		if f.Text == "" && !f.onlyFailed() {
+			o.Limit = min(wanted, batchSize)
 		}
-		p, err := f.list(ctx, s, sources[0], position, size)
+		p, err := s.List(ctx, f.Queue, o)
 		if err != nil {
 			return Page{}, err
 		}
@@ -129,7 +124,7 @@ func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, b
 		if len(matches) > wanted {
 			// The store's cursors are opaque. To get one that points into this
 			// batch, read it again up to the first match that does not fit.
-			size = matches[wanted]
+			o.Limit = matches[wanted]
 			continue
 		}
 		for _, i := range matches {
@@ -137,66 +132,19 @@ func Search(ctx context.Context, s queue.Store, f Filter, after string, limit, b
 		}
 		out.Confirmed = out.Confirmed && p.Confirmed
 		out.Revision = p.Revision
+		out.Hint = p.Hint
+		out.Next = p.Next
 		out.Scanned += len(p.Entries)
+		if p.Next == "" {
+			break
+		}
 		budget -= len(p.Entries) + 1
-		position = p.Next
-		if position == "" {
-			sources = sources[1:]
-		} else if len(p.Entries) < size {
+		if len(p.Entries) < o.Limit {
 			budget -= rules.MaxClaim // the store skipped that many
 		}
-	}
-	if len(sources) > 0 {
-		out.Next = sources[0] + ":" + position
+		o.After = p.Next
 	}
 	return out, nil
-}
-
-// sources returns the sorted names of the listings that may contain matches.
-func (f Filter) sources(ctx context.Context, s queue.Store) (names []string, confirmed bool, err error) {
-	switch {
-	case f.State != "" && f.State != Finished && !f.State.Live() && !slices.Contains(validate.FinishedStates, f.State):
-		return nil, false, fmt.Errorf("state %q is not ready, scheduled, blocked, processing, %s or one of %s: %w",
-			f.State, Finished, validate.FinishedStates, queue.ErrInvalid)
-	case f.State == queue.Failed, f.State == "" && f.ErrorGroup != "":
-		return []string{finishedSource}, true, nil
-	case f.ErrorGroup != "":
-		return nil, false, fmt.Errorf("only failed messages have an error group: %w", queue.ErrInvalid)
-	case f.OnlyFinished():
-		return []string{finishedSource}, true, nil
-	case !f.Since.IsZero() || !f.Until.IsZero():
-		return nil, false, fmt.Errorf("since and until apply to finished messages, not to %s ones: %w", f.State, queue.ErrInvalid)
-	case f.State == "":
-		names = []string{finishedSource}
-	}
-	if f.Queue != "" {
-		return append(names, f.Queue), true, nil
-	}
-	st, err := s.Status(ctx, queue.StatusOptions{})
-	for name, q := range st.Queues {
-		counts := map[queue.State]uint64{
-			"": q.Unacked(), queue.Ready: q.Ready, queue.Scheduled: q.Scheduled, queue.Blocked: q.Blocked, queue.Processing: q.Processing,
-		}
-		if counts[f.State] > 0 {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names, st.Confirmed, err
-}
-
-func (f Filter) list(ctx context.Context, s queue.Store, source, after string, limit int) (queue.Page, error) {
-	o := queue.ListOptions{After: after, Limit: limit, State: f.State, Key: f.Key, Group: f.Group, Kind: f.Kind, Since: f.Since, Until: f.Until}
-	if source != finishedSource {
-		return s.List(ctx, source, o)
-	}
-	switch {
-	case f.State == Finished:
-		o.State = ""
-	case f.ErrorGroup != "" || !f.OnlyFinished():
-		o.State = queue.Failed
-	}
-	return s.ListFinished(ctx, f.Queue, o)
 }
 
 // eachFailed visits every failed message that matches f.

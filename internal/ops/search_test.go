@@ -37,7 +37,7 @@ func TestSearchPages(t *testing.T) {
 		"a state needs no scan":    {Filter{State: queue.Processing}, 10, 10, 1, 1, []string{"b2499"}},
 		"a key needs no scan":      {Filter{Key: "Rare"}, 100, 100, 1, 14, rare},
 		"pages end inside a batch": {Filter{Text: "rARE"}, 2, 10_000, 7, 5000, rare},
-		"the budget ends a page":   {Filter{Text: "b2498"}, 10, 500, 6, 5000, []string{"b2498"}},
+		"the budget ends a page":   {Filter{Text: "b2498"}, 10, 500, 5, 5000, []string{"b2498"}},
 	} {
 		var got []string
 		pages, scanned := 0, 0

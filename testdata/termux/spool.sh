@@ -4,6 +4,6 @@ echo one >"Ann's photo.jpg"
 : >empty
 sh spool add "Ann's photo.jpg" empty
 sh spool run --until-complete --max-delay 1s
-holdfast failed ls >out
+holdfast ls --state failed >out
 has 'HTTP 400' out
 lacks Ann out

@@ -225,15 +225,15 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/failed-groups": {
+    "/v1/failures": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /** Group failed messages by error. */
-        get: operations["failed_groups"];
+        /** Count failed messages by error pattern. */
+        get: operations["failures"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1019,6 +1019,23 @@ export interface components {
         };
         /** @enum {string} */
         ErrorCode: "cancelled" | "child_lost" | "closed" | "corrupt" | "damaged" | "denied" | "doubtful" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "invalid" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "media_type" | "method" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "queue_full" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
+        ErrorPattern: {
+            count: number;
+            /** @description the latest failure */
+            example: components["schemas"]["Entry"];
+            /** Format: date-time */
+            first_failed_at: string;
+            /** @description pass as pattern to list or select these messages */
+            id: string;
+            /** Format: date-time */
+            last_failed_at: string;
+            /** @description the error, with placeholders for the parts that vary */
+            pattern: string;
+            /** @description the count for each queue */
+            queues: {
+                [key: string]: number;
+            };
+        };
         ExtendIn: {
             /** @description the new length of the lease, counted from now, up to 24 hours */
             lease_ms: number;
@@ -1048,15 +1065,19 @@ export interface components {
         FailedIn: {
             /** @description if set, the message must have this many attempts */
             attempts?: number | null;
-            /** @description instead of queue and id */
-            failed_name?: string;
-            /** @description if set, the message must have this generation */
+            /** @description default: the latest failure of the ID */
             generation?: string;
-            id?: string;
-            /** @description of failed_name; omit for the default namespace */
-            namespace?: string;
-            /** @description with id, selects the latest failure of that message */
-            queue?: string;
+            id: string;
+            queue: string;
+        };
+        FailuresOut: {
+            /** @description as in /v1/status */
+            confirmed: boolean;
+            /** @description most frequent first */
+            patterns: components["schemas"]["ErrorPattern"][];
+            /** @description the number of messages, including those with patterns beyond the limit */
+            total: number;
+            total_patterns: number;
         };
         FindOut: {
             /** @description as in /v1/status */
@@ -1120,23 +1141,6 @@ export interface components {
             /** @description 0 frees the key at the ack; default: 24 hours */
             unique_for_ms?: number | null;
         };
-        Group: {
-            count: number;
-            /** @description the latest failure */
-            example: components["schemas"]["Entry"];
-            /** Format: date-time */
-            first_failed_at: string;
-            /** @description pass as group to list or select these messages */
-            id: string;
-            /** Format: date-time */
-            last_failed_at: string;
-            /** @description the error, with placeholders for the parts that vary */
-            pattern: string;
-            /** @description the count for each queue */
-            queues: {
-                [key: string]: number;
-            };
-        };
         GroupStatus: {
             /** @description it is at its concurrency or rate limit */
             limited: boolean;
@@ -1157,15 +1161,6 @@ export interface components {
             processing: number;
             /** @description pending and due, even if the group is paused or limited */
             ready: number;
-        };
-        GroupsOut: {
-            /** @description as in /v1/status */
-            confirmed: boolean;
-            /** @description largest first */
-            groups: components["schemas"]["Group"][];
-            /** @description the number of messages, including those in groups beyond the limit */
-            total: number;
-            total_groups: number;
         };
         Health: {
             /** @description the most severe first */
@@ -1371,6 +1366,8 @@ export interface components {
             /** @description as in /v1/status */
             confirmed: boolean;
             entries: components["schemas"]["Listed"][];
+            /** @description set if there are no finished messages and the queue has no retention; it has the remedy */
+            hint?: string;
             /** @description pass as after to continue, even if this page is short or empty; empty on the last page */
             next: string;
             /** @description the number of messages examined */
@@ -1555,17 +1552,12 @@ export interface components {
         ReprocessIn: {
             /** @description if set, the message must have this many attempts */
             attempts?: number | null;
-            /** @description instead of queue and id */
-            failed_name?: string;
             /** @description delete the checkpoint, so that every step runs again */
             from_start?: boolean;
-            /** @description if set, the message must have this generation */
+            /** @description default: the latest failure of the ID */
             generation?: string;
-            id?: string;
-            /** @description of failed_name; omit for the default namespace */
-            namespace?: string;
-            /** @description with id, selects the latest failure of that message */
-            queue?: string;
+            id: string;
+            queue: string;
             /** @description run a parent although a required child expired, or was cancelled or purged */
             without_children?: boolean;
         };
@@ -1606,8 +1598,8 @@ export interface components {
             result: components["schemas"]["ReturnResult"];
         };
         SelectIn: {
-            /** @description only failed messages in the error group with this ID from /v1/failed-groups */
-            error_group?: string;
+            /** @description only failed messages with exactly this failed name */
+            failed_name?: string;
             /** @description only messages in exactly this group, such as a tenant */
             group?: string;
             /** @description only messages with exactly this key */
@@ -1616,6 +1608,10 @@ export interface components {
             kind?: string;
             /** @description instead of a filter, the messages to select; those that no longer match are left out */
             messages?: components["schemas"]["FailedIn"][];
+            /** @description only failed messages in this namespace; empty: the default namespace */
+            namespace?: string | null;
+            /** @description only failed messages with the error pattern that has this ID in /v1/failures */
+            pattern?: string;
             /** @description text to find in the ID, failed name, key or last error, ignoring case */
             q?: string;
             /** @description default: all queues */
@@ -1750,7 +1746,7 @@ export interface components {
         /** @enum {string} */
         State: "ready" | "scheduled" | "blocked" | "processing" | "failed" | "completed" | "cancelled" | "expired" | "unknown";
         /** @enum {string} */
-        StateFilter: "ready" | "scheduled" | "blocked" | "processing" | "failed" | "completed" | "cancelled" | "expired" | "finished";
+        StateFilter: "ready" | "scheduled" | "blocked" | "processing" | "failed" | "completed" | "cancelled" | "expired" | "pending" | "live" | "finished";
         Stats: {
             /** @description batches in which those calls ran */
             batches: number;
@@ -2306,7 +2302,7 @@ export interface operations {
             };
         };
     };
-    failed_groups: {
+    failures: {
         parameters: {
             query?: {
                 /** @description default: all queues */
@@ -2323,8 +2319,12 @@ export interface operations {
                 since?: string;
                 /** @description only finished messages that ended before this time */
                 until?: string;
-                /** @description only failed messages in the error group with this ID from /v1/failed-groups */
-                error_group?: string;
+                /** @description only failed messages with the error pattern that has this ID in /v1/failures */
+                pattern?: string;
+                /** @description only failed messages with exactly this failed name */
+                failed_name?: string;
+                /** @description only failed messages in this namespace; empty: the default namespace */
+                namespace?: string | null;
                 /** @description 1 to 1,000; default: 100 */
                 limit?: number;
             };
@@ -2340,7 +2340,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["GroupsOut"];
+                    "application/json": components["schemas"]["FailuresOut"];
                 };
             };
             /** @description an error, with a stable code */
@@ -2603,9 +2603,13 @@ export interface operations {
                 since?: string;
                 /** @description only finished messages that ended before this time */
                 until?: string;
-                /** @description only failed messages in the error group with this ID from /v1/failed-groups */
-                error_group?: string;
-                /** @description finished selects all the states in which a message can end; default: live and failed messages, or finished ones with since or until */
+                /** @description only failed messages with the error pattern that has this ID in /v1/failures */
+                pattern?: string;
+                /** @description only failed messages with exactly this failed name */
+                failed_name?: string;
+                /** @description only failed messages in this namespace; empty: the default namespace */
+                namespace?: string | null;
+                /** @description pending, live and finished select several states; default: live and failed messages, or finished ones with since or until */
                 state?: components["schemas"]["StateFilter"];
                 /** @description the previous page's next */
                 after?: string;

@@ -138,7 +138,7 @@ local function checkSlot(key, name, id)
 end
 
 local function checkFailed(key, namespace, name)
-  local f = tx.failed(namespace, name)
+  local f = get(failedRecord, key)
   local q, member = tx.queue(f.Queue), namespace .. ' ' .. name .. '\t' .. f.ID
   checkIndexed(index('failed '), member)
   checkIndexed(q:index('origin'), member)

@@ -74,19 +74,6 @@ function Queue:removeFailed(namespace, name, f, counter)
   self:count(counter)
 end
 
-function tx.failed(namespace, name)
-  return get(failedRecord, failedKey(namespace, name)) or refuse('notFailed', name)
-end
-
-function tx.failure(namespace, name, only)
-  local f = tx.failed(namespace, name)
-  if only and only.Generation ~= ''
-    and (f.Message.Generation ~= only.Generation or f.Message.Attempts ~= only.Attempts or f.FailedAt ~= only.At) then
-    refuse('failedAgain', name)
-  end
-  return f
-end
-
 -- resolveFailed returns the namespace, name and record for an entry of the
 -- failed, origin or damaged index.
 function tx.resolveFailed(e)
@@ -96,8 +83,80 @@ function tx.resolveFailed(e)
   return namespace, name, f
 end
 
-function tx.reprocess(name, o)
-  local f = tx.failure(o.Namespace, name, o.Only)
+-- nameIndex returns the failed names of a queue or, if name is empty, of all.
+function tx.nameIndex(name)
+  return name == '' and index('failed ') or tx.queue(name):index('origin')
+end
+
+-- namespaces returns the sorted namespaces of a nameIndex. It reads one entry of each.
+function tx.namespaces(name)
+  local x, list = tx.nameIndex(name), {}
+  local e = x:first('', LAST)
+  while e do
+    list[#list + 1] = string.match(e.key, '^[^ ]*')
+    e = x:first(list[#list] .. '!', LAST)
+  end
+  return list
+end
+
+local RECENT_FAILURES = 32
+
+-- findFailure returns the outcome that points to a failed generation, or to the
+-- latest failure of the ID if generation is empty, or NONE.
+function Queue:findFailure(id, generation)
+  local last = self:outcomeNote(id, generation)
+  if last.FailedName then return last end
+  if generation ~= '' or self.Counts.failed == 0 then return NONE end
+  for _, e in ipairs(tx.finishedIndex(self.name, 'failed'):entries('', LAST, RECENT_FAILURES)) do
+    local _, n = tx.resolveFinished(self.name, e)
+    if n.ID == id then return n end
+  end
+  return self:latestNamedAfter(id)
+end
+
+local function endedLater(a, b)
+  if (a.EndedAt or 0) ~= (b.EndedAt or 0) then return (a.EndedAt or 0) > (b.EndedAt or 0) end
+  return (a.Seq or 0) > (b.Seq or 0)
+end
+
+-- latestNamedAfter returns the outcome of the latest failure of id that has the
+-- failed name ID or ID~generation, or NONE.
+function Queue:latestNamedAfter(id)
+  local x, latest = self:index('origin'), NONE
+  local function examine(entries)
+    for _, e in ipairs(entries) do
+      local _, _, f = tx.resolveFailed(e)
+      local n = self:outcomeNote(id, f.Message.Generation)
+      if n.FailedName and (latest == NONE or endedLater(n, latest)) then latest = n end
+    end
+  end
+  for _, namespace in ipairs(tx.namespaces(self.name)) do
+    local plain = namespace .. ' ' .. id
+    examine(x:entries(plain, after(plain), 1))
+    local from = plain .. '~'
+    repeat
+      local batch = x:entries(from, plain .. '\127', RECENT_FAILURES)
+      examine(batch)
+      if batch[1] then from = after(batch[#batch].key) end
+    until #batch < RECENT_FAILURES
+  end
+  return latest
+end
+
+-- failure returns the outcome of a failed message, and that message.
+function tx.failure(ref, only)
+  local n = tx.queue(ref.Queue):findFailure(ref.ID, ref.Generation)
+  if not n.FailedName then refuse('notFailed', ref.Queue, ref.ID) end
+  local f = tx.failedOf(n)
+  if only and only.Generation ~= ''
+    and (f.Message.Generation ~= only.Generation or f.Message.Attempts ~= only.Attempts or f.FailedAt ~= only.At) then
+    refuse('failedAgain', ref.Queue, ref.ID)
+  end
+  return n, f
+end
+
+function tx.reprocess(ref, o)
+  local failure, f = tx.failure(ref, o.Only)
   local q = tx.writable(f.Queue)
   local s = q:slot(f.ID)
   if s.Claimed then refuse('inFlight', f.Queue, f.ID) end
@@ -118,16 +177,16 @@ function tx.reprocess(name, o)
     m.Meta.Checkpoint = nil
   end
   tx.trackUnhandled(m)
-  q:removeFailed(o.Namespace, name, f, 'Reprocessed')
+  q:removeFailed(failure.Namespace or '', failure.FailedName, f, 'Reprocessed')
   q:replaceFailure(f, NONE)
   q:putSlot(f.ID, s, newSlot(s.Pending, m))
   q:takeUnique(f.ID, m)
   q:childReprocessed(f.ID, m)
 end
 
-function tx.purge(namespace, name, only)
-  local f = tx.failure(namespace, name, only)
-  tx.writable(f.Queue):purge(namespace, name, f)
+function tx.purge(ref, only)
+  local failure, f = tx.failure(ref, only)
+  tx.writable(f.Queue):purge(failure.Namespace or '', failure.FailedName, f)
 end
 
 function Queue:purge(namespace, name, f)

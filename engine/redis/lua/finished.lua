@@ -1,6 +1,6 @@
 -- finishedIndex returns the outcomes with one state, of a queue or, if name is
 -- empty, of all queues.
-local function finishedIndex(name, state)
+function tx.finishedIndex(name, state)
   return index((name == '' and 'recent' or 'ended ' .. name) .. ' ' .. state .. ' ')
 end
 
@@ -10,8 +10,8 @@ function Queue:finishedKeys(name, n)
   if not n.Message and not n.FailedName or tx.noteType(name) ~= 'OutcomeNote' then return NONE end
   local ranks = number(MAX_NUMBER - max(0, n.EndedAt or 0)) .. ' ' .. number(MAX_NUMBER - (n.Seq or 0))
   return {
-    finishedIndex(self.name, n.State), ranks .. '\t' .. name,
-    finishedIndex('', n.State), ranks .. ' ' .. self.name .. '\t' .. name,
+    tx.finishedIndex(self.name, n.State), ranks .. '\t' .. name,
+    tx.finishedIndex('', n.State), ranks .. ' ' .. self.name .. '\t' .. name,
   }
 end
 
@@ -44,7 +44,7 @@ function calls.listFinished(r, o)
   local function advance(x, from)
     if less(from, r.To) then heads[#heads + 1] = x:first(from, r.To) end
   end
-  for _, state in ipairs(r.States) do advance(finishedIndex(r.Queue, state), r.From) end
+  for _, state in ipairs(r.States) do advance(tx.finishedIndex(r.Queue, state), r.From) end
   while heads[1] do
     table.sort(heads, function(a, b) return less(a.key, b.key) end)
     local head = table.remove(heads, 1)
@@ -60,11 +60,4 @@ function calls.listFinished(r, o)
     advance(head.index, after(head.key))
   end
   return page
-end
-
-function calls.showFinished(ref)
-  local q = tx.queue(ref.Queue)
-  local e, m = q:finishedEntry((q:outcomeNote(ref.ID, ref.Generation)))
-  if not e then refuse('notFound', ref.Queue, ref.ID) end
-  return tx.withPayload(e, m)
 end

@@ -83,7 +83,7 @@ end
 function Queue:childReprocessed(id, m)
   local parent, failure = self:updateParent(m, {ID = id, Generation = m.Generation}, 1, -1, false)
   if failure and not m.Meta.Optional and parent.Attempts == 0 and not parent.Meta.LostChild and not parent.Meta.Doubtful then
-    local err = catchAbort(tx.reprocess, failure.FailedName, {Namespace = failure.Namespace or ''})
+    local err = catchAbort(tx.reprocess, meta(m).Parent, {})
     -- These refusals come before any change, and leave the parent failed.
     if err and err[1] ~= 'inFlight' and err[1] ~= 'childrenFailed' and err[1] ~= 'uniqueHeld' then error(err) end
   end

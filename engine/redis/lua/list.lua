@@ -70,21 +70,50 @@ function Queue:followClaim(n, out)
   until last or not list[1]
 end
 
-function calls.show(name, id)
-  local q, out = tx.queue(name), {}
+function calls.show(ref)
+  local q = tx.queue(ref.Queue)
   q:catchUp(0)
   q:refreshGroups(0)
-  local s = q:visibleSlot(id)
-  for i, m in ipairs(messages(s)) do
-    out[i] = tx.withPayload(tx.entry(name, id, m), m)
-    out[i].Blocker = q:blocker(id, s, m)
+  local s = q:visibleSlot(ref.ID)
+  local live = selected(s, ref.Generation)[1]
+  if live then
+    local e = tx.withPayload(tx.entry(ref.Queue, ref.ID, live), live)
+    e.Blocker = q:blocker(ref.ID, s, live)
+    return e
   end
-  return out[1] and out or refuse('notFound', name, id)
+  local n = q:outcomeNote(ref.ID, ref.Generation)
+  if not n.Message and not n.FailedName then n = q:findFailure(ref.ID, ref.Generation) end
+  local e, m = q:finishedEntry(n)
+  if not e then q:notStored(ref.ID) end
+  return tx.withPayload(e, m)
+end
+
+-- notStored refuses a message that a retention could have kept.
+function Queue:notStored(id)
+  refuse((self.Settings.Retention or 0) == 0 and 'notRetained' or 'notFound', self.name, id)
+end
+
+local function inState(filter, state)
+  if filter == 'pending' then return state ~= 'processing' end
+  return filter == 'live' or filter == 'finished' or filter == state
 end
 
 local function matches(o, e)
-  return (o.State == '' or e.State == o.State) and (o.Key == '' or e.Key == o.Key)
+  return inState(o.State, e.State) and (o.ID == '' or e.ID == o.ID) and (o.Key == '' or e.Key == o.Key)
     and (o.Group == '' or e.Group == o.Group) and (o.Kind == '' or e.Kind == o.Kind)
+end
+
+-- listID is list for the generations of o.ID, which are in one slot.
+function Queue:listID(page, from, o)
+  local live = selected(self:visibleSlot(o.ID), '')
+  table.sort(live, function(a, b) return a.Seq < b.Seq end)
+  for _, m in ipairs(live) do
+    local e = tx.entry(self.name, o.ID, m)
+    if m.Seq >= from and matches(o, e) then
+      if #page.Entries == o.Limit then page.Next = decimal(m.Seq - 1) else table.insert(page.Entries, e) end
+    end
+  end
+  return page
 end
 
 -- list examines at most MAX_CLAIM messages that do not match the filter.
@@ -92,6 +121,7 @@ function calls.list(name, from, o)
   local q, entries, skipped = tx.queue(name), {}, 0
   local page = {Revision = tx.revision(), Confirmed = true, Entries = entries}
   local ranges = q:listRanges(o, q:catchUp(0) > 0)
+  if o.ID ~= '' then return q:listID(page, from, o) end
   repeat
     local batch = tx.oldest(ranges, from, o.Limit + 1)
     for _, e in ipairs(batch) do
@@ -114,7 +144,9 @@ function Queue:listRanges(o, behind)
   if o.Key ~= '' then
     local x = self:keyIndex(o.Key)
     return {{x, RANK_LEASED}, {x, RANK_QUEUED}, {x, RANK_ABSENT}}
-  elseif o.State == '' then
+  elseif o.State == 'pending' then
+    states = {'ready', 'scheduled', 'blocked'}
+  elseif o.State == 'live' then
     states = {'ready', 'scheduled', 'blocked', 'processing'}
   elseif o.State == 'ready' and behind then
     states = {'ready', 'scheduled'}
@@ -125,12 +157,11 @@ function Queue:listRanges(o, behind)
   return self:inStates(states)
 end
 
-function calls.listFailed(filter, o)
+function calls.listFailed(r, o)
   local entries, last, skipped = {}, o.After, 0
   local page = {Revision = tx.revision(), Confirmed = true, Entries = entries}
-  local x = filter.Queue == '' and index('failed ') or tx.queue(filter.Queue):index('origin')
-  local prefix, to = filter.Namespace .. ' ', filter.Namespace .. '!'
-  if filter.AllNamespaces then prefix, to = '', LAST end
+  local x = tx.nameIndex(r.Queue)
+  local prefix, to = r.Namespace .. ' ', r.Namespace .. '!'
   repeat
     local batch = x:entries(after(prefix .. last), to, o.Limit + 1)
     for _, e in ipairs(batch) do
@@ -148,8 +179,24 @@ function calls.listFailed(filter, o)
   return page
 end
 
-function calls.showFailed(namespace, name)
-  local f = tx.failed(namespace, name)
-  if tx.queue(f.Queue):hides('failed') then refuse('notFailed', name) end
-  return tx.withPayload(tx.failedEntry(namespace, name, f), f.Message)
+-- listNamed lists the messages that have failed as o.FailedName.
+function calls.listNamed(r, o)
+  local entries, last = {}, nil
+  local page = {Revision = tx.revision(), Confirmed = true, Entries = entries}
+  for _, namespace in ipairs(r.AllNamespaces and tx.namespaces(r.Queue) or {r.Namespace}) do
+    local cursor = r.AllNamespaces and namespace .. ' ' .. o.FailedName or o.FailedName
+    local f = get(failedRecord, failedKey(namespace, o.FailedName))
+    if f and less(o.After, cursor) and (r.Queue == '' or f.Queue == r.Queue) then
+      local entry = tx.failedEntry(namespace, o.FailedName, f)
+      if not tx.queue(f.Queue):hides('failed') and matches(o, entry) then
+        if #entries == o.Limit then
+          page.Next = last
+          return page
+        end
+        entries[#entries + 1] = entry
+        last = cursor
+      end
+    end
+  end
+  return page
 end

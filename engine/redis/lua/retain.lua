@@ -43,7 +43,7 @@ end
 function tx.forget(ref)
   local q = tx.writable(ref.Queue)
   local n, name = q:outcomeNote(ref.ID, ref.Generation)
-  if not n.Message then refuse('notFound', ref.Queue, ref.ID) end
+  if not n.Message then q:notStored(ref.ID) end
   q:dropNote(name)
 end
 

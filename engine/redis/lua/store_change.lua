@@ -12,8 +12,8 @@ function calls.ExtendChange(c) return tx.extend(c.Receipt, c.Lease, c.Progress) 
 function calls.FailChange(c) return {Failed = tx.fail(c.Receipt, c.Options)} end
 function calls.CheckpointChange(c) tx.saveCheckpoint(c.Receipt, c.Checkpoint) end
 function calls.ReapChange(c) return {Returned = tx.reapOne(c.Receipt, c.MaxExpiries)} end
-function calls.ReprocessChange(c) tx.reprocess(c.FailedName, c.Options) end
-function calls.PurgeChange(c) tx.purge(c.Options.Namespace, c.FailedName, c.Options.Only) end
+function calls.ReprocessChange(c) tx.reprocess(c.Ref, c.Options) end
+function calls.PurgeChange(c) tx.purge(c.Ref, c.Options.Only) end
 function calls.PauseChange(c) tx.pause(c.Queue, c.Options) end
 function calls.CursorChange(c) tx.writable(c.Queue).Cursor = c.Cursor end
 

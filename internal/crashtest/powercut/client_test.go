@@ -7,7 +7,6 @@ import (
 	"slices"
 	"testing"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -50,7 +49,7 @@ func (e *client[S]) transition(o op) (err error) {
 	case "fail":
 		_, err = e.store.Fail(ctx, e.receipts[o.ids[0]], queue.FailOptions{})
 	case "purge":
-		err = byname.Purge(ctx, e.store, o.ids[0], queue.PurgeOptions{})
+		err = e.store.Purge(ctx, queue.Ref{Queue: queueName, ID: o.ids[0]})
 	default:
 		err = fmt.Errorf("unknown verb %q", o.verb)
 	}
@@ -76,27 +75,22 @@ func (e *client[S]) claim(ids []string) error {
 // messages checks every payload and returns the state of each message.
 func (e *client[S]) messages() (map[string]queue.State, error) {
 	ctx := e.t.Context()
-	all := queue.ListOptions{Limit: 10000}
-	live, err := e.store.List(ctx, queueName, all)
+	const all = 10000
+	live, err := e.store.List(ctx, queueName, queue.ListOptions{State: queue.Live, Limit: all})
 	if err != nil {
 		return nil, err
 	}
-	failed, err := e.store.ListFailed(ctx, queue.FailedFilter{}, all)
+	failed, err := e.store.List(ctx, queueName, queue.ListOptions{State: queue.Failed, Limit: all})
 	if err != nil {
 		return nil, err
 	}
 	found := map[string]queue.State{}
 	for _, m := range slices.Concat(live.Entries, failed.Entries) {
-		shown := make([]queue.Entry, 1)
-		if m.State == queue.Failed {
-			shown[0], err = e.store.LookupFailed(ctx, m.FailedName, queue.FailedFilter{})
-		} else {
-			shown, err = e.store.Show(ctx, queueName, m.ID)
-		}
+		shown, err := e.store.Show(ctx, m.Ref())
 		if err != nil {
 			return nil, err
 		}
-		if found[m.ID] != "" || string(shown[0].Payload) != payload(m.ID) {
+		if found[m.ID] != "" || string(shown.Payload) != payload(m.ID) {
 			return nil, fmt.Errorf("message %s is duplicated or has the wrong payload", m.ID)
 		}
 		found[m.ID] = m.State

@@ -30,13 +30,13 @@ func (s *fixture) audit() {
 	failed := map[string]uint64{} // by queue of origin
 	for space, es := range v.failed {
 		if !slices.IsSortedFunc(es, func(a, b queue.Entry) int { return strings.Compare(a.FailedName, b.FailedName) }) {
-			s.Errorf("ListFailed in namespace %q is not sorted by failed name", space)
+			s.Errorf("List in namespace %q is not sorted by failed name", space)
 		}
 		for _, e := range es {
 			failed[e.Queue]++
 			if e.State != queue.Failed || e.Namespace != space || e.FailedName == "" || e.FailedAt.IsZero() ||
 				e.Receipt != (queue.Receipt{}) || !e.Deadline.IsZero() || !e.NotBefore.IsZero() {
-				s.Errorf("ListFailed in namespace %q returned an inconsistent entry: %s", space, entryLine(e))
+				s.Errorf("List in namespace %q returned an inconsistent entry: %s", space, entryLine(e))
 			}
 			if seen[e.Generation] {
 				s.Errorf("generation is not unique: %s", entryLine(e))
@@ -46,7 +46,7 @@ func (s *fixture) audit() {
 	}
 	for name, g := range v.status.Queues {
 		if c := g.Counters; g.Failed != failed[name] || c.Failed-c.Reprocessed-c.Purged != g.Failed {
-			s.Errorf("queue %s: ListFailed returned %d messages, but Status reports %+v", name, failed[name], g)
+			s.Errorf("queue %s: List returned %d messages, but Status reports %+v", name, failed[name], g)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package conformance
 import (
 	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -116,7 +115,7 @@ func (s *fixture) reapOne() queue.Returned {
 
 func (s *fixture) reprocess(name string) {
 	s.Helper()
-	s.must(byname.Reprocess(s.ctx, s.Store, name, queue.ReprocessOptions{}))
+	s.must(s.Store.Reprocess(s.ctx, s.showFailed(name).Ref()))
 }
 
 func (s *fixture) clear(name string, leased bool, want uint64) {
@@ -161,8 +160,10 @@ func (s *fixture) update(changes ...queue.Change) []queue.Applied {
 // show returns the live generations of an ID and checks their number.
 func (s *fixture) show(name, id string, generations int) []queue.Entry {
 	s.Helper()
-	es, err := s.Store.Show(s.ctx, name, id)
-	s.must(err)
+	es := s.page(name, queue.ListOptions{State: queue.Live, ID: id}).Entries
+	for i, e := range es {
+		es[i] = s.shown(e.Ref())
+	}
 	if len(es) != generations {
 		s.Fatalf("%s/%s has %d live generations, want %d", name, id, len(es), generations)
 	}
@@ -178,7 +179,16 @@ func (s *fixture) entry(name, id string) queue.Entry {
 // showFailed returns a failed message from the default namespace.
 func (s *fixture) showFailed(name string) queue.Entry {
 	s.Helper()
-	e, err := s.Store.LookupFailed(s.ctx, name, queue.FailedFilter{})
+	es := s.page("", queue.ListOptions{FailedName: name, Namespace: new("")}).Entries
+	if len(es) != 1 {
+		s.Fatalf("%d messages have failed as %s, want 1", len(es), name)
+	}
+	return s.shown(es[0].Ref())
+}
+
+func (s *fixture) shown(r queue.Ref) queue.Entry {
+	s.Helper()
+	e, err := s.Store.Show(s.ctx, r)
 	s.must(err)
 	return e
 }

@@ -157,7 +157,7 @@ func checkpointReprocess(s *fixture) {
 	equal(s, "after reprocessing", string(d.Checkpoint), "2")
 	equal(s, "expiries, uncounted", [2]uint64{d.Expiries, d.UncountedExpiries}, [2]uint64{})
 	s.fail(d.Receipt, "")
-	s.update(queue.ReprocessChange{FailedName: "a", Options: queue.ReprocessOptions{FromStart: true}})
+	s.update(queue.ReprocessChange{Ref: ref(mail, "a"), Options: queue.ReprocessOptions{FromStart: true}})
 	equal(s, "from the start", string(s.take(mail, "a").Checkpoint), "")
 }
 
@@ -188,7 +188,7 @@ func checkpointRetained(s *fixture) {
 	r := s.take(mail, "a").Receipt
 	s.saveCheckpoint(r, "1")
 	s.ack(r)
-	e, err := s.Store.ShowFinished(s.ctx, r.Ref())
+	e, err := s.Store.Show(s.ctx, r.Ref())
 	s.must(err)
 	equal(s, "checkpoint", string(e.Checkpoint), "1")
 	s.Advance(minute)

@@ -98,9 +98,9 @@ func combinedBatches(s *fixture) {
 			gauges{failed: batchSize}, func(c *queue.Counters) *uint64 { return &c.Failed }},
 		{"reap", receipts(func(r queue.Receipt) queue.Change { return queue.ReapChange{Receipt: r} }),
 			gauges{ready: batchSize}, func(c *queue.Counters) *uint64 { return &c.Reaped }},
-		{"reprocess", failed(func(name string) queue.Change { return queue.ReprocessChange{FailedName: name} }),
+		{"reprocess", failed(func(name string) queue.Change { return queue.ReprocessChange{Ref: ref(mail, name)} }),
 			gauges{ready: batchSize}, func(c *queue.Counters) *uint64 { return &c.Reprocessed }},
-		{"purge", failed(func(name string) queue.Change { return queue.PurgeChange{FailedName: name} }),
+		{"purge", failed(func(name string) queue.Change { return queue.PurgeChange{Ref: ref(mail, name)} }),
 			gauges{}, func(c *queue.Counters) *uint64 { return &c.Purged }},
 	} {
 		s.Log(c.name)
@@ -129,8 +129,8 @@ func combinedOutcomes(s *fixture) {
 		queue.LoadChange{Queue: mail, ID: "loaded", Options: queue.LoadOptions{Lease: minute, Label: "w"}},
 		queue.ReapChange{Receipt: named},
 		queue.ReapChange{Receipt: capped, MaxExpiries: 1},
-		queue.ReprocessChange{FailedName: "failed"},
-		queue.PurgeChange{FailedName: "purged"},
+		queue.ReprocessChange{Ref: ref(mail, "failed")},
+		queue.PurgeChange{Ref: ref(mail, "purged")},
 	)
 	ds := out[0].Claimed.Deliveries
 	if len(ds) != 1 || len(out[0].Claimed.Damaged) > 0 {
@@ -203,7 +203,7 @@ func combinedLifecycle(s *fixture) {
 		queue.ReapChange{Receipt: r},
 		queue.ExtendChange{Receipt: r, Lease: minute}, // the worker is still alive
 		queue.FailChange{Receipt: r},
-		queue.ReprocessChange{FailedName: "a"},
+		queue.ReprocessChange{Ref: ref(mail, "a")},
 		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 9}},
 		queue.EnqueueChange{Queue: mail, Message: message("a", ifExists(queue.Replace))},
 		queue.ClaimChange{Queue: mail}, // the newer generation waits
@@ -221,9 +221,9 @@ func combinedFailed(s *fixture) {
 	s.put(mail, "c", withPayload("1"))
 	ds := s.takes(mail, 3, "a b c")
 	out := s.update(
-		queue.FailChange{Receipt: ds[0].Receipt}, queue.PurgeChange{FailedName: "a"},
+		queue.FailChange{Receipt: ds[0].Receipt}, queue.PurgeChange{Ref: ref(mail, "a")},
 		queue.FailChange{Receipt: ds[1].Receipt, Options: queue.FailOptions{As: "a"}}, // the name is free again
-		queue.FailChange{Receipt: ds[2].Receipt}, queue.ReprocessChange{FailedName: "c"},
+		queue.FailChange{Receipt: ds[2].Receipt}, queue.ReprocessChange{Ref: ref(mail, "c")},
 		queue.LoadChange{Queue: mail, ID: "c"},
 	)
 	equal(s, "failed names", out[0].Failed+out[2].Failed+out[3].Failed, "aac")
@@ -233,7 +233,7 @@ func combinedFailed(s *fixture) {
 	equal(s, "attempt, failures of c", [2]uint64{c.Attempt(), c.Failures}, [2]uint64{2, 0})
 	s.refusedAt(2, queue.ErrInFlight,
 		queue.EnqueueChange{Queue: mail, Message: message("b")}, queue.LoadChange{Queue: mail, ID: "b"},
-		queue.ReprocessChange{FailedName: "a"})
+		queue.ReprocessChange{Ref: ref(mail, "b")})
 	s.wantGauges(mail, gauges{processing: 1, failed: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 3, Claimed: 4, Failed: 3, Reprocessed: 1, Purged: 1})
 }

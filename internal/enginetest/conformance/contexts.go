@@ -46,16 +46,10 @@ func (s *fixture) calls() []call {
 		}},
 		{"Cursor", func(ctx context.Context) error { return errOf(s.Store.Cursor(ctx, mail)) }},
 		{"Peek", func(ctx context.Context) error { return errOf(s.Store.Peek(ctx, mail, 1)) }},
-		{"List", func(ctx context.Context) error { return errOf(s.Store.List(ctx, mail, queue.ListOptions{})) }},
-		{"Show", func(ctx context.Context) error { return errOf(s.Store.Show(ctx, mail, "a")) }},
-		{"ListFailed", func(ctx context.Context) error {
-			return errOf(s.Store.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}))
+		{"List", func(ctx context.Context) error {
+			return errOf(s.Store.List(ctx, mail, queue.ListOptions{State: queue.Live}))
 		}},
-		{"ListFinished", func(ctx context.Context) error { return errOf(s.Store.ListFinished(ctx, "", queue.ListOptions{})) }},
-		{"ShowFinished", func(ctx context.Context) error { return errOf(s.Store.ShowFinished(ctx, ref(mail, "failed"))) }},
-		{"LookupFailed", func(ctx context.Context) error {
-			return errOf(s.Store.LookupFailed(ctx, "failed", queue.FailedFilter{}))
-		}},
+		{"Show", func(ctx context.Context) error { return errOf(s.Store.Show(ctx, ref(mail, "a"))) }},
 		{"Status", func(ctx context.Context) error { return errOf(s.Store.Status(ctx, queue.StatusOptions{})) }},
 		{"Wait", func(ctx context.Context) error {
 			return errOf(s.Store.Wait(ctx, queue.WaitOptions{Queues: []string{"x"}}))

@@ -75,7 +75,7 @@ func endingCases() (cases []testCase) {
 func (e ending) forgotten(s *fixture, a queue.Ref) {
 	if e.state == queue.Failed {
 		s.wantOutcome(a, e.state, e.detail)
-		s.update(queue.PurgeChange{FailedName: s.outcome(a).FailedName})
+		s.update(queue.PurgeChange{Ref: a})
 	}
 	s.wantOutcome(a, queue.Unknown, "")
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -68,14 +67,12 @@ func failTruncatesCause(s *fixture) {
 func failPurge(s *fixture) {
 	s.put(mail, "a")
 	s.fail(s.take(mail, "a").Receipt, "no")
-	purge := func(name, space string) error {
-		return byname.Purge(s.ctx, s.Store, name, queue.PurgeOptions{Namespace: space})
-	}
-	s.refuses(queue.ErrNotFailed, func() error { return purge("b", "") })
-	s.refuses(queue.ErrNotFailed, func() error { return purge("a", "elsewhere") })
-	s.refuses(queue.ErrInvalid, func() error { return purge("a~b~c", "") })
-	s.must(purge("a", ""))
-	s.refuses(queue.ErrNotFailed, func() error { return purge("a", "") })
+	purge := func(name, id string) error { return s.Store.Purge(s.ctx, ref(name, id)) }
+	s.refuses(queue.ErrNotFailed, func() error { return purge(mail, "b") })
+	s.refuses(queue.ErrNotFailed, func() error { return purge(spool, "a") })
+	s.refuses(queue.ErrInvalid, func() error { return purge(mail, "a~b~c") })
+	s.must(purge(mail, "a"))
+	s.refuses(queue.ErrNotFailed, func() error { return purge(mail, "a") })
 	s.wantGauges(mail, gauges{})
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Failed: 1, Purged: 1})
 	s.put(mail, "a")
@@ -88,9 +85,8 @@ func failNames(s *fixture) {
 	for _, as := range []string{"a/b", ".", "a~b", "nul", "a."} {
 		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Fail(s.ctx, r, queue.FailOptions{As: as})) })
 	}
-	for _, name := range []string{"", "a/b", "a~"} {
-		_, err := s.Store.LookupFailed(s.ctx, name, queue.FailedFilter{})
+	for _, name := range []string{"a/b", "a~"} {
+		_, err := s.Store.List(s.ctx, "", queue.ListOptions{FailedName: name})
 		s.is(err, queue.ErrInvalid)
-		s.is(byname.Reprocess(s.ctx, s.Store, name, queue.ReprocessOptions{}), queue.ErrInvalid)
 	}
 }

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -21,20 +22,14 @@ var finishedCases = []testCase{
 
 func ofKind(kind string) messageOption { return func(m *queue.Message) { m.Kind = kind } }
 
-func (s *fixture) showFinished(r queue.Ref) queue.Entry {
-	s.Helper()
-	e, err := s.Store.ShowFinished(s.ctx, r)
-	s.must(err)
-	return e
-}
-
-// finished returns the IDs that ListFinished lists, reading one per page.
+// finished returns the IDs of finished messages, reading one per page.
 func (s *fixture) finished(name string, o queue.ListOptions) string {
 	s.Helper()
 	var all []queue.Entry
 	o.Limit = 1
+	o.State = cmp.Or(o.State, queue.Finished)
 	for more := true; more; more = o.After != "" {
-		page, err := s.Store.ListFinished(s.ctx, name, o)
+		page, err := s.Store.List(s.ctx, name, o)
 		s.must(err)
 		all = append(all, page.Entries...)
 		o.After = page.Next
@@ -52,15 +47,15 @@ func finishedIsWhole(s *fixture) {
 	s.complete(mail, "plain", "")
 	s.must(errOf(s.Store.CollectGarbage(s.ctx)))
 
-	e := s.showFinished(first)
+	e := s.shown(first)
 	equal(s, "message", fmt.Sprintf("%s %s %s %s %v %d", e.State, e.Payload, e.Kind, e.Key, e.Headers, e.Attempts), "completed 1 welcome k map[trace:1] 1")
 	s.sameTime("end", e.EndedAt, s.Now())
-	equal(s, "last payload", string(s.showFinished(ref(mail, "a")).Payload), "2")
+	equal(s, "last payload", string(s.shown(ref(mail, "a")).Payload), "2")
 	equal(s, "finished", s.finished(mail, queue.ListOptions{}), "a a")
-	s.is(errOf(s.Store.ShowFinished(s.ctx, ref(mail, "plain"))), queue.ErrNotFound)
+	s.is(errOf(s.Store.Show(s.ctx, ref(mail, "plain"))), queue.ErrNotFound)
 
 	s.Advance(minute)
-	s.is(errOf(s.Store.ShowFinished(s.ctx, ref(mail, "a"))), queue.ErrNotFound)
+	s.is(errOf(s.Store.Show(s.ctx, ref(mail, "a"))), queue.ErrNotFound)
 	equal(s, "finished", s.finished(mail, queue.ListOptions{}), "a")
 	s.put(mail, "a", retain(minute)) // replaces an outcome that no sweep has deleted
 	s.complete(mail, "a", "")
@@ -115,11 +110,10 @@ func finishedFiltered(s *fixture) {
 		{Group: "group0"}:                "caa",
 		{Group: "group0", Kind: "kind1"}: "",
 	} {
-		live, err := s.Store.List(s.ctx, mail, o)
-		s.must(err)
-		failed, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{}, o)
-		s.must(err)
-		got := idsOf(live.Entries) + idsOf(failed.Entries) + s.finished(mail, o)
+		live, named := o, o
+		live.State = queue.Live
+		named.Namespace = new("")
+		got := idsOf(s.page(mail, live).Entries) + idsOf(s.page("", named).Entries) + s.finished(mail, o)
 		equal(s, fmt.Sprintf("live, failed and finished with %+v", o), got, want)
 	}
 }
@@ -141,8 +135,8 @@ func (s *fixture) wantRetainedChildren(parent queue.Ref, want string) {
 	children, err := s.Store.Children(s.ctx, parent)
 	s.must(err)
 	equal(s, "children", fmt.Sprintf("%s %s %s", children[0].State, children[0].Result, children[1].State), want)
-	equal(s, "number of children", s.showFinished(parent).Children, 2)
-	equal(s, "parent", s.showFinished(ref(mail, "b")).Parent, parent)
+	equal(s, "number of children", s.shown(parent).Children, 2)
+	equal(s, "parent", s.shown(ref(mail, "b")).Parent, parent)
 	s.Advance(minute)
 	s.reap(queue.ReapOptions{})
 	s.is(errOf(s.Store.Children(s.ctx, parent)), queue.ErrNotFound)
@@ -178,15 +172,15 @@ func finishedForget(s *fixture) {
 
 func finishedInvalid(s *fixture) {
 	for field, o := range map[string]queue.ListOptions{
-		"State": {State: queue.Ready},
+		"State": {State: queue.Ready, FailedName: "a"},
 		"Group": {Group: "\n"},
 		"Kind":  {Kind: "\n"},
 		"Since": {Since: time.UnixMilli(-1)},
 		"Until": {Since: s.Now(), Until: s.Now().Add(-1)},
 	} {
-		e, ok := errors.AsType[*queue.FieldError](errOf(s.Store.ListFinished(s.ctx, mail, o)))
+		e, ok := errors.AsType[*queue.FieldError](errOf(s.Store.List(s.ctx, mail, o)))
 		equal(s, "an error for "+field, ok && e.Field == field, true)
 	}
-	s.is(errOf(s.Store.ListFinished(s.ctx, mail, queue.ListOptions{After: "1,x,mail"})), queue.ErrInvalid)
-	s.is(errOf(s.Store.List(s.ctx, mail, queue.ListOptions{Since: s.Now()})), queue.ErrInvalid)
+	s.is(errOf(s.Store.List(s.ctx, mail, queue.ListOptions{State: queue.Finished, After: "1,x,mail"})), queue.ErrInvalid)
+	s.is(errOf(s.Store.List(s.ctx, mail, queue.ListOptions{State: queue.Live, Since: s.Now()})), queue.ErrInvalid)
 }

@@ -178,7 +178,7 @@ func flowReprocess(s *fixture) {
 	s.complete(mail, "c", "3")
 	s.reprocess("a")
 	s.wantStates(es, "failed ready failed unknown")
-	s.refusedAt(0, queue.ErrWaiting, queue.ReprocessChange{FailedName: "p"})
+	s.refusedAt(0, queue.ErrWaiting, queue.ReprocessChange{Ref: ref(desk, "p")})
 	s.complete(mail, "a", "1")
 	s.reprocess("b")
 	s.wantStates(es, "blocked unknown ready unknown")
@@ -193,14 +193,14 @@ func flowReprocess(s *fixture) {
 
 func flowWithout(s *fixture) {
 	es := s.failedFlow()
-	s.update(queue.PurgeChange{FailedName: "a"})
+	s.update(queue.PurgeChange{Ref: ref(mail, "a")})
 	s.reprocess("b")
 	s.wantStates(es, "failed unknown ready ready")
 	without := func() {
 		s.Helper()
 		equal(s, "lost child", s.showFailed("p").LostChild, true)
-		s.refusedAt(0, queue.ErrChildLost, queue.ReprocessChange{FailedName: "p"})
-		s.update(queue.ReprocessChange{FailedName: "p", Options: queue.ReprocessOptions{WithoutChildren: true}})
+		s.refusedAt(0, queue.ErrChildLost, queue.ReprocessChange{Ref: ref(desk, "p")})
+		s.update(queue.ReprocessChange{Ref: ref(desk, "p"), Options: queue.ReprocessOptions{WithoutChildren: true}})
 	}
 	without()
 	s.fail(s.take(mail, "b").Receipt, "again")
@@ -247,7 +247,7 @@ func flowFailedRepeat(s *fixture) {
 		for _, end := range []func(queue.Ref){
 			func(root queue.Ref) { s.cancel(root, false) },
 			func(root queue.Ref) {
-				s.update(queue.PurgeChange{FailedName: root.ID, Options: queue.PurgeOptions{Namespace: "space"}})
+				s.update(queue.PurgeChange{Ref: root})
 			},
 		} {
 			root := s.flow(f)[0].Ref()
@@ -266,7 +266,7 @@ func flowFailedRepeat(s *fixture) {
 				s.refuses(queue.ErrFlowFailed, func() error { return errOf(s.Store.EnqueueBatch(s.ctx, desk, batch)) })
 			}
 			end(root)
-			s.update(queue.PurgeChange{FailedName: "a"})
+			s.update(queue.PurgeChange{Ref: ref(mail, "a")})
 		}
 	}
 }
@@ -295,7 +295,7 @@ func flowCancelFailed(s *fixture) {
 	s.refuses(queue.ErrNotFound, func() error { return errOf(s.Store.Cancel(s.ctx, es[2].Ref())) })
 	s.cancel(es[1].Ref(), false)
 	s.wantStates(es, "failed cancelled failed cancelled ready ready")
-	s.refusedAt(0, queue.ErrChildLost, queue.ReprocessChange{FailedName: "p"})
+	s.refusedAt(0, queue.ErrChildLost, queue.ReprocessChange{Ref: ref(desk, "p")})
 	r := s.take(mail, "c").Receipt
 	s.cancel(ref(desk, "p"), false)
 	s.release(r, 0)
@@ -334,7 +334,7 @@ func flowCancelRemoved(s *fixture) {
 		func() { s.clear(spool, false, 2) },
 		func() { s.put(spool, "m", ifExists(queue.Replace)) },
 		func() { s.put(spool, "n", ifExists(queue.Replace)) },
-		func() { s.fail(s.running(), "no"); s.update(queue.PurgeChange{FailedName: "n"}) },
+		func() { s.fail(s.running(), "no"); s.update(queue.PurgeChange{Ref: ref(spool, "n")}) },
 		func() { s.fail(s.running(), "no"); s.deleteQueue(spool) },
 	} {
 		s.flow(node(desk, "p", node(spool, "m", node(spool, "n", node(mail, "a"), node(mail, "b")))))
@@ -367,7 +367,7 @@ func flowOrphans(s *fixture) {
 		func() { s.clear(desk, false, 1) },
 		func() { s.deleteQueue(desk) },
 		func() { s.cancel(s.put(desk, "p", ifExists(queue.Replace)).Ref(), false) },
-		func() { s.update(queue.CancelChange{Ref: ref(spool, "b")}, queue.PurgeChange{FailedName: "p"}) },
+		func() { s.update(queue.CancelChange{Ref: ref(spool, "b")}, queue.PurgeChange{Ref: ref(desk, "p")}) },
 	} {
 		s.flow(node(desk, "p", node(mail, "a"), node(spool, "b")))
 		remove()

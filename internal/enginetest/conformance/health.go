@@ -156,9 +156,7 @@ func healthOptions(s *fixture) {
 // wantBlocker checks the newest generation of an ID.
 func (s *fixture) wantBlocker(name, id string, want queue.Blocker) {
 	s.Helper()
-	es, err := s.Store.Show(s.ctx, name, id)
-	s.must(err)
-	got := es[len(es)-1].Blocker
+	got := s.shown(ref(name, id)).Blocker
 	equal(s, "reason", got.Reason, want.Reason)
 	equal(s, "blocking message", got.Message, want.Message)
 	s.sameTime("until", got.Until, want.Until)

@@ -61,7 +61,7 @@ func historyOfEveryEnding(s *fixture) {
 	s.extend(r, minute)
 	equal(s, "history", attemptsOf(s.entry(mail, "a")), failed+", 9 0s")
 	s.ack(r)
-	e := s.showFinished(ref(mail, "a"))
+	e := s.shown(ref(mail, "a"))
 	equal(s, "history", attemptsOf(e), failed+", 9 1s completed")
 	s.sameTime("start", e.History[0].StartedAt, start)
 	equal(s, "workers", e.History[0].Worker+" "+e.History[8].Worker, "first last")
@@ -81,7 +81,7 @@ func historyAfterReap(s *fixture) {
 	s.Advance(minute)
 	s.reapOne()
 	s.ack(r)
-	equal(s, "history", attemptsOf(s.showFinished(r.Ref())), "1 2m1s completed")
+	equal(s, "history", attemptsOf(s.shown(r.Ref())), "1 2m1s completed")
 }
 
 func historyLastAttempt(s *fixture) {
@@ -101,7 +101,7 @@ func historyLastAttempt(s *fixture) {
 		s.put(mail, "a")
 		r := s.attempt("")
 		c.end(r)
-		equal(s, "history", attemptsOf(s.showFinished(r.Ref())), "1 1s "+c.want)
+		equal(s, "history", attemptsOf(s.shown(r.Ref())), "1 1s "+c.want)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -76,8 +75,9 @@ func otherNonce(s *fixture) {
 
 func malformedFailedCursor(s *fixture) {
 	for _, after := range []string{"a\t", "\xff", "a b c"} {
-		for _, all := range []bool{false, true} {
-			_, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{AllNamespaces: all}, queue.ListOptions{After: after})
+		for _, o := range []queue.ListOptions{{Namespace: new("")}, {FailedName: "a"}, {State: queue.Failed}, {}} {
+			o.After = after
+			_, err := s.Store.List(s.ctx, "", o)
 			s.is(err, queue.ErrInvalid)
 		}
 	}
@@ -87,7 +87,9 @@ func failureTimes(s *fixture) {
 	s.put(mail, "a")
 	s.fail(s.take(mail, "a").Receipt, "")
 	only := s.showFailed("a").Failure()
-	purge := func() error { return byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Only: only}) }
+	purge := func() error {
+		return errOf(s.Store.Update(s.ctx, queue.PurgeChange{Ref: ref(mail, "a"), Options: queue.PurgeOptions{Only: only}}))
+	}
 	only.At = only.At.Add(-time.Microsecond)
 	s.refuses(queue.ErrNotFailed, purge)
 	only.At = only.At.Add(2 * time.Microsecond)

@@ -118,7 +118,7 @@ func limitRace(s *fixture) {
 		s.configure(name, settings)
 		s.puts(name, "a", "b", "c")
 		claim := queue.ClaimChange{Queue: name}
-		s.refusedAt(1, queue.ErrNotFailed, claim, queue.PurgeChange{FailedName: "x"}) // does not count
+		s.refusedAt(1, queue.ErrNotFailed, claim, queue.PurgeChange{Ref: ref(mail, "x")}) // does not count
 		s.allSucceed(6, func(int) error { return errOf(s.Store.Update(s.ctx, claim, claim, claim)) })
 		s.wantGauges(name, gauges{ready: 1, processing: 2})
 	}

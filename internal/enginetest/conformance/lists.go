@@ -2,8 +2,9 @@ package conformance
 
 import (
 	"fmt"
+	"strings"
+	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -16,6 +17,7 @@ var listCases = []testCase{
 	{"between two pages messages may move", listsMoving},
 	{"peek is what a claim would take", listsPeek},
 	{"empty results", listsNothing},
+	{"a queue without retention says so", listsNoRetention},
 	{"results are copies", listsReturnCopies},
 	{"refused bounds and names", listsRefused},
 }
@@ -109,12 +111,12 @@ func listsMoving(s *fixture) {
 		s.failIn(spool, id)
 	}
 	list := func(after string) queue.Page {
-		p, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{}, queue.ListOptions{After: after, Limit: 1})
+		p, err := s.Store.List(s.ctx, "", queue.ListOptions{Namespace: new(""), After: after, Limit: 1})
 		s.must(err)
 		return p
 	}
 	p = list("")
-	s.must(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{}))
+	s.must(s.Store.Purge(s.ctx, ref(spool, "a")))
 	equal(s, "listed", idsOf(list(p.Next).Entries), "b")
 }
 
@@ -140,13 +142,31 @@ func listsNothing(s *fixture) {
 	p := s.page("unknown", queue.ListOptions{})
 	equal(s, "listed", len(p.Entries), 0)
 	equal(s, "next page", p.Next, "")
-	f, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: "unknown"}, queue.ListOptions{})
+	f, err := s.Store.List(s.ctx, "unknown", queue.ListOptions{Namespace: new("")})
 	s.must(err)
 	equal(s, "failed", len(f.Entries), 0)
-	_, err = s.Store.Show(s.ctx, "unknown", "a")
+	_, err = s.Store.Show(s.ctx, ref("unknown", "a"))
 	s.is(err, queue.ErrNotFound)
-	_, err = s.Store.LookupFailed(s.ctx, "unknown", queue.FailedFilter{})
-	s.is(err, queue.ErrNotFailed)
+	equal(s, "named", len(s.page("", queue.ListOptions{FailedName: "unknown"}).Entries), 0)
+}
+
+func listsNoRetention(s *fixture) {
+	s.put(mail, "a")
+	s.complete(mail, "a", "")
+	explained := func() [3]bool {
+		const remedy = "retention=24h"
+		err := errOf(s.Store.Show(s.ctx, ref(mail, "a")))
+		s.is(err, queue.ErrNotFound)
+		return [3]bool{
+			strings.Contains(err.Error(), remedy),
+			strings.Contains(s.page(mail, queue.ListOptions{State: queue.Completed}).Hint, remedy),
+			strings.Contains(s.page("", queue.ListOptions{State: queue.Finished}).Hint, remedy),
+		}
+	}
+	equal(s, "without retention", explained(), [3]bool{true, true, true})
+	equal(s, "hint for failed messages", s.page(mail, queue.ListOptions{State: queue.Failed}).Hint, "")
+	s.configure(mail, queue.Settings{Retention: minute})
+	equal(s, "with retention", explained(), [3]bool{})
 }
 
 func listsReturnCopies(s *fixture) {
@@ -168,18 +188,18 @@ func listsRefused(s *fixture) {
 		s.is(err, queue.ErrInvalid)
 	}
 	for _, limit := range []int{-1, rules.MaxClaim + 1} {
-		_, err := s.Store.List(s.ctx, mail, queue.ListOptions{Limit: limit})
+		_, err := s.Store.List(s.ctx, mail, queue.ListOptions{State: queue.Live, Limit: limit})
 		s.is(err, queue.ErrInvalid)
-		_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{}, queue.ListOptions{Limit: limit})
+		_, err = s.Store.List(s.ctx, "", queue.ListOptions{Namespace: new(""), Limit: limit})
 		s.is(err, queue.ErrInvalid)
 	}
 	_, err := s.Store.Peek(s.ctx, "a//b", 1)
 	s.is(err, queue.ErrInvalid)
-	_, err = s.Store.List(s.ctx, "a//b", queue.ListOptions{})
+	_, err = s.Store.List(s.ctx, "a//b", queue.ListOptions{State: queue.Live})
 	s.is(err, queue.ErrInvalid)
-	_, err = s.Store.Show(s.ctx, mail, "a/b")
+	_, err = s.Store.Show(s.ctx, ref(mail, "a/b"))
 	s.is(err, queue.ErrInvalid)
-	_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: "a//b"}, queue.ListOptions{})
+	_, err = s.Store.List(s.ctx, "a//b", queue.ListOptions{Namespace: new("")})
 	s.is(err, queue.ErrInvalid)
 }
 
@@ -194,11 +214,22 @@ func listFiltered(s *fixture) {
 	s.load(mail, "b")
 	s.Advance(minute)
 	for filter, want := range map[queue.ListOptions]string{
-		{State: queue.Ready}:               "c e",
-		{State: queue.Scheduled}:           "d",
-		{State: queue.Blocked}:             "a",
-		{State: queue.Processing}:          "b",
-		{Key: "k"}:                         "a b d",
+		{State: queue.Ready}:             "c e",
+		{State: queue.Scheduled}:         "d",
+		{State: queue.Blocked}:           "a",
+		{State: queue.Processing}:        "b",
+		{}:                               "f2 f1 a b c d e",
+		{State: queue.Live}:              "a b c d e",
+		{State: queue.Pending}:           "a c d e",
+		{State: queue.Pending, Key: "k"}: "a d",
+		{ID: "b"}:                        "b",
+		{ID: "f1"}:                       "f1",
+		{ID: "b", State: queue.Ready}:    "",
+		{FailedName: "f1"}:               "f1",
+		{FailedName: "f1", Until: time.UnixMilli(1)}:        "",
+		{Namespace: new(""), Since: time.UnixMilli(1)}:      "f2 f1",
+		{Namespace: new("other"), Since: time.UnixMilli(1)}: "",
+		{Key: "k"}:                         "f1 a b d",
 		{Key: "unknown"}:                   "",
 		{Key: "k", State: queue.Scheduled}: "d",
 		{Key: "k", State: queue.Ready}:     "",
@@ -208,10 +239,6 @@ func listFiltered(s *fixture) {
 		o := filter
 		for o.Limit = 1; len(got) < 10; {
 			page, err := s.Store.List(s.ctx, mail, o)
-			if o.State == queue.Failed {
-				s.is(err, queue.ErrInvalid)
-				page, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{}, o)
-			}
 			s.must(err)
 			got = append(got, page.Entries...)
 			o.After = page.Next
@@ -221,10 +248,9 @@ func listFiltered(s *fixture) {
 		}
 		equal(s, fmt.Sprintf("%+v", filter), idsOf(got), want)
 	}
+	equal(s, "all queues", idsOf(s.page("", queue.ListOptions{Key: "k"}).Entries), "f1 a b d other")
 	for _, bad := range []queue.ListOptions{{State: "unknown"}, {Key: "k\t"}} {
 		_, err := s.Store.List(s.ctx, mail, bad)
-		s.is(err, queue.ErrInvalid)
-		_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{}, bad)
 		s.is(err, queue.ErrInvalid)
 	}
 }

@@ -108,11 +108,11 @@ func (s *fixture) sweep() {
 	s.Helper()
 	_, err := s.Store.Clear(s.ctx, mail, queue.ClearOptions{Leased: true})
 	s.must(err)
-	page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{}, queue.ListOptions{})
+	page, err := s.Store.List(s.ctx, "", queue.ListOptions{Namespace: new("")})
 	s.must(err)
 	var purge []queue.Change
 	for _, e := range page.Entries {
-		purge = append(purge, queue.PurgeChange{FailedName: e.FailedName})
+		purge = append(purge, queue.PurgeChange{Ref: e.Ref()})
 	}
 	s.update(purge...)
 }

@@ -1,7 +1,6 @@
 package conformance
 
 import (
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -12,7 +11,7 @@ var namespaceCases = []testCase{
 	{"generated names are per namespace", namespacesCap},
 	{"Reprocess and Purge", namespacesNamed},
 	{"listed in order and by queue", namespacesListed},
-	{"listed together", namespacesAll},
+	{"one name in all namespaces", namespacesAll},
 	{"refused names", namespacesRefused},
 }
 
@@ -26,7 +25,7 @@ func (s *fixture) failIn(name, id string) {
 // failedIn checks what has failed in a namespace, in order.
 func (s *fixture) failedIn(space, want string) {
 	s.Helper()
-	page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
+	page, err := s.Store.List(s.ctx, "", queue.ListOptions{Namespace: new(space)})
 	s.must(err)
 	got := ""
 	for _, e := range page.Entries {
@@ -47,11 +46,10 @@ func namespacesIndependent(s *fixture) {
 	s.failedIn("unknown", "")
 	s.wantGauges(mail, gauges{failed: 1})
 	s.wantGauges(spool, gauges{failed: 1})
-	e, err := s.Store.LookupFailed(s.ctx, "a", queue.FailedFilter{Namespace: "spooled/bad"})
-	s.must(err)
-	equal(s, "payload", string(e.Payload), `"spool/out a"`)
-	_, err = s.Store.LookupFailed(s.ctx, "a", queue.FailedFilter{Namespace: "unknown"})
-	s.is(err, queue.ErrNotFailed)
+	es := s.page("", queue.ListOptions{FailedName: "a", Namespace: new("spooled/bad")}).Entries
+	equal(s, "named", len(es), 1)
+	equal(s, "payload", string(s.shown(es[0].Ref()).Payload), `"spool/out a"`)
+	equal(s, "named elsewhere", len(s.page("", queue.ListOptions{FailedName: "a", Namespace: new("unknown")}).Entries), 0)
 }
 
 func namespacesShared(s *fixture) {
@@ -62,7 +60,7 @@ func namespacesShared(s *fixture) {
 	d := s.take(spool, "a")
 	s.refuses(queue.ErrFailedExists, func() error { return errOf(s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{})) })
 	s.failIn("third", "a") // of the default namespace
-	s.must(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Namespace: "bad"}))
+	s.must(s.Store.Purge(s.ctx, ref(mail, "a")))
 	s.fail(d.Receipt, "no")
 	s.failedIn("bad", "spool/out a, ")
 }
@@ -101,10 +99,8 @@ func namespacesNamed(s *fixture) {
 	s.keepFailedIn(mail, "bad")
 	s.failIn(mail, "a")
 	s.failIn(mail, "b")
-	s.refuses(queue.ErrNotFailed, func() error { return byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{}) })
-	s.refuses(queue.ErrNotFailed, func() error { return byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{}) })
-	s.must(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Namespace: "bad"}))
-	s.must(byname.Reprocess(s.ctx, s.Store, "b", queue.ReprocessOptions{Namespace: "bad"}))
+	s.must(s.Store.Purge(s.ctx, ref(mail, "a")))
+	s.must(s.Store.Reprocess(s.ctx, ref(mail, "b")))
 	s.failedIn("bad", "")
 	s.wantGauges(mail, gauges{ready: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 2, Failed: 2, Reprocessed: 1, Purged: 1})
@@ -120,7 +116,7 @@ func namespacesListed(s *fixture) {
 	s.failedIn("", "spool/out A, mail B, mail _, mail a, mail a-1, mail a.1, spool/out aa, mail b, ")
 	var got []queue.Entry
 	for after := ""; ; {
-		page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: mail}, queue.ListOptions{After: after, Limit: 2})
+		page, err := s.Store.List(s.ctx, mail, queue.ListOptions{Namespace: new(""), After: after, Limit: 2})
 		s.must(err)
 		if len(page.Entries) > 2 || after != "" && len(page.Entries) == 0 {
 			s.Fatalf("a page of %d entries", len(page.Entries))
@@ -138,15 +134,17 @@ func namespacesListed(s *fixture) {
 func namespacesAll(s *fixture) {
 	s.failIn(mail, "c")
 	s.failIn(spool, "d")
+	s.keepFailedIn(spool, "z")
+	s.failIn(spool, "c")
 	s.keepFailedIn(mail, "bad/worse")
-	s.failIn(mail, "a")
+	s.failIn(mail, "c")
 	s.keepFailedIn(mail, "bad")
 	s.failIn(mail, "c")
-	for name, want := range map[string]string{"": ":c :d bad:c bad/worse:a ", mail: ":c bad:c bad/worse:a "} {
+	for name, want := range map[string]string{"": ":c bad:c bad/worse:c z:c ", mail: ":c bad:c bad/worse:c "} {
 		got := ""
-		o := queue.ListOptions{Limit: 1}
+		o := queue.ListOptions{FailedName: "c", Limit: 1}
 		for more := true; more; more = o.After != "" {
-			page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: name, AllNamespaces: true}, o)
+			page, err := s.Store.List(s.ctx, name, o)
 			s.must(err)
 			for _, e := range page.Entries {
 				got += e.Namespace + ":" + e.FailedName + " "
@@ -162,13 +160,7 @@ func namespacesRefused(s *fixture) {
 		s.refuses(queue.ErrInvalid, func() error {
 			return s.Store.Configure(s.ctx, mail, queue.ConfigureOptions{FailedNamespace: new(space)})
 		})
-		f := queue.FailedFilter{Namespace: space}
-		_, err := s.Store.LookupFailed(s.ctx, "a", f)
-		s.is(err, queue.ErrInvalid)
-		s.is(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Namespace: space}), queue.ErrInvalid)
-		s.is(byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{Namespace: space}), queue.ErrInvalid)
-		_, err = s.Store.ListFailed(s.ctx, f, queue.ListOptions{})
-		s.is(err, queue.ErrInvalid)
+		s.is(errOf(s.Store.List(s.ctx, "", queue.ListOptions{Namespace: &space})), queue.ErrInvalid)
 	}
 	s.refuses(queue.ErrInvalid, func() error {
 		return s.Store.Configure(s.ctx, "mail/ack", queue.ConfigureOptions{FailedNamespace: new("bad")})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -137,7 +136,7 @@ func outcomeOfFailed(s *fixture) {
 	s.keepFailedIn(mail, "aside")
 	s.update(queue.FailChange{Receipt: s.running(), Options: queue.FailOptions{As: "b", Error: "second"}})
 	out := s.outcome(a)
-	s.must(byname.Purge(s.ctx, s.Store, out.FailedName, queue.PurgeOptions{Namespace: out.Namespace}))
+	s.must(s.Store.Purge(s.ctx, out.Ref))
 	s.wantOutcome(a, queue.Failed, "second")
 	equal(s, "failed name", s.outcome(a).FailedName, "")
 	s.Advance(minute)

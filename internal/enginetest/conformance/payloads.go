@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -86,7 +85,7 @@ func payloadsOdd(s *fixture) {
 		s.migrate(d.Receipt, odd[len(odd)-1-i])
 		s.fail(d.Receipt, "no")
 		equal(s, "replaced and failed", string(s.showFailed(d.Receipt.ID).Payload), odd[len(odd)-1-i])
-		s.must(byname.Purge(s.ctx, s.Store, d.Receipt.ID, queue.PurgeOptions{}))
+		s.must(s.Store.Purge(s.ctx, ref(mail, d.Receipt.ID)))
 	}
 }
 

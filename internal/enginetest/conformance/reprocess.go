@@ -2,8 +2,8 @@ package conformance
 
 import (
 	"fmt"
+	"slices"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -11,6 +11,7 @@ var reprocessCases = []testCase{
 	{"returns to its original position", reprocessKeepsPosition},
 	{"resets the failure count", reprocessResetsFailures},
 	{"selects a message by queue and ID", failedByQueueAndID},
+	{"finds a failure behind newer ones", failedBehindOthers},
 	{"ahead of a pending message", reprocessAhead},
 	{"not while its ID is in flight", reprocessInFlight},
 	{"no such failed message", reprocessNotFailed},
@@ -57,7 +58,7 @@ func failedByQueueAndID(s *fixture) {
 		return r.Ref()
 	}
 	shown := func(ref queue.Ref) queue.Ref {
-		e, err := s.Store.ShowFailed(s.ctx, ref)
+		e, err := s.Store.Show(s.ctx, ref)
 		s.must(err)
 		equal(s, "payload", string(e.Payload), string(payloadOf("a")))
 		return e.Ref()
@@ -73,13 +74,42 @@ func failedByQueueAndID(s *fixture) {
 	second := failIn(mail)
 	equal(s, "by ID", shown(byID), second)
 	equal(s, "by generation", shown(first), first)
-	s.put(mail, "a")
-	equal(s, "beside a live generation", shown(byID), second)
+	live := s.put(mail, "a").Ref()
+	equal(s, "the live generation", shown(byID), live)
+	equal(s, "beside a live generation", shown(second), second)
 
 	s.must(s.Store.Purge(s.ctx, byID))
 	s.must(s.Store.Reprocess(s.ctx, byID))
 	equal(s, "reprocessed", s.take(mail, "a").Receipt.Ref(), first)
 	equal(s, "the other queue", shown(queue.Ref{Queue: spool, ID: "a"}), other)
+}
+
+// Once the ID has completed again, its outcome does not point to its failures.
+func failedBehindOthers(s *fixture) {
+	var failures []queue.Ref
+	for _, space := range []string{"b", "", "", "a"} {
+		s.keepFailedIn(mail, space)
+		failures = append(failures, s.put(mail, "a").Ref())
+		s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1})
+	}
+	s.put(mail, "a")
+	s.complete(mail, "a", "")
+	var others []queue.Change
+	for i := range 40 { // more than a store examines by time
+		others = append(others, queue.EnqueueChange{Queue: mail, Message: message(fmt.Sprint("a", i))})
+	}
+	s.update(others...)
+	others = nil
+	for _, d := range s.claim(mail, queue.ClaimOptions{Max: 40}) {
+		others = append(others, queue.FailChange{Receipt: d.Receipt})
+	}
+	s.update(others...)
+
+	for _, want := range slices.Backward(failures) {
+		equal(s, "the latest failure", s.shown(ref(mail, "a")).Ref(), want)
+		s.update(queue.PurgeChange{Ref: ref(mail, "a")})
+	}
+	s.is(errOf(s.Store.Show(s.ctx, ref(mail, "a"))), queue.ErrNotFound)
 }
 
 func reprocessResetsFailures(s *fixture) {
@@ -114,7 +144,7 @@ func reprocessInFlight(s *fixture) {
 	s.put(mail, "a", withPayload("1"))
 	s.fail(s.take(mail, "a").Receipt, "no")
 	s.put(mail, "a", withPayload("2"))
-	again := func() error { return byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{}) }
+	again := func() error { return s.Store.Reprocess(s.ctx, ref(mail, "a")) }
 	d := s.take(mail, "a")
 	s.refuses(queue.ErrInFlight, again) // leased
 	s.Advance(minute)
@@ -129,13 +159,11 @@ func reprocessInFlight(s *fixture) {
 func reprocessNotFailed(s *fixture) {
 	s.puts(mail, "a", "b")
 	s.fail(s.take(mail, "a").Receipt, "no")
-	for _, c := range []struct{ name, space string }{{"b", ""}, {"unknown", ""}, {"a", "elsewhere"}, {"a~g", ""}} {
-		s.refuses(queue.ErrNotFailed, func() error {
-			return byname.Reprocess(s.ctx, s.Store, c.name, queue.ReprocessOptions{Namespace: c.space})
-		})
+	for _, r := range []queue.Ref{ref(mail, "b"), ref(mail, "unknown"), ref(spool, "a"), {Queue: mail, ID: "a", Generation: "g"}} {
+		s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, r) })
 	}
 	s.reprocess("a")
-	s.refuses(queue.ErrNotFailed, func() error { return byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{}) })
+	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, ref(mail, "a")) })
 }
 
 func reprocessGeneratedName(s *fixture) {
@@ -179,16 +207,20 @@ func reprocessKey(s *fixture) {
 func reprocessOnly(s *fixture) {
 	refused := func(f queue.Failure) {
 		s.Helper()
-		s.refuses(queue.ErrNotFailed, func() error { return byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{Only: f}) })
-		s.refuses(queue.ErrNotFailed, func() error { return byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Only: f}) })
+		s.refuses(queue.ErrNotFailed, func() error {
+			return errOf(s.Store.Update(s.ctx, queue.ReprocessChange{Ref: ref(mail, "a"), Options: queue.ReprocessOptions{Only: f}}))
+		})
+		s.refuses(queue.ErrNotFailed, func() error {
+			return errOf(s.Store.Update(s.ctx, queue.PurgeChange{Ref: ref(mail, "a"), Options: queue.PurgeOptions{Only: f}}))
+		})
 	}
 	s.failIn(mail, "a")
 	first := s.showFailed("a").Failure()
 	refused(queue.Failure{Generation: first.Generation, Attempts: first.Attempts, At: first.At.Add(-minute)})
-	s.must(byname.Reprocess(s.ctx, s.Store, "a", queue.ReprocessOptions{Only: first}))
+	s.must(errOf(s.Store.Update(s.ctx, queue.ReprocessChange{Ref: ref(mail, "a"), Options: queue.ReprocessOptions{Only: first}})))
 	s.fail(s.take(mail, "a").Receipt, "no")
 	refused(first) // a later attempt
-	s.must(byname.Purge(s.ctx, s.Store, "a", queue.PurgeOptions{Only: s.showFailed("a").Failure()}))
+	s.must(errOf(s.Store.Update(s.ctx, queue.PurgeChange{Ref: ref(mail, "a"), Options: queue.PurgeOptions{Only: s.showFailed("a").Failure()}})))
 	s.failIn(mail, "a")
 	refused(first) // another generation
 }

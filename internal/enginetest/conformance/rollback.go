@@ -59,8 +59,8 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 		queue.LoadChange{Queue: desk, ID: "l"},
 		queue.CheckpointChange{Receipt: held, Checkpoint: []byte("1")},
 		queue.ReapChange{Receipt: named},
-		queue.ReprocessChange{FailedName: "p"},
-		queue.PurgeChange{FailedName: "q"},
+		queue.ReprocessChange{Ref: ref(desk, "p")},
+		queue.PurgeChange{Ref: ref(desk, "q")},
 	}, ds[5].Receipt
 }
 
@@ -104,13 +104,13 @@ func refusedChanges(r queue.Receipt) []refusedChange {
 		{"load with a bad lease", queue.ErrInvalid, queue.LoadChange{Queue: desk, ID: "l", Options: queue.LoadOptions{Lease: -7}}},
 		{"reaping of a stale receipt", queue.ErrStale, queue.ReapChange{Receipt: altered(r, future)}},
 		{"reaping of another store's receipt", queue.ErrInvalidReceipt, queue.ReapChange{Receipt: altered(r, otherStore)}},
-		{"reprocess under an unknown name", queue.ErrNotFailed, queue.ReprocessChange{FailedName: "unknown"}},
-		{"reprocess in another namespace", queue.ErrNotFailed, queue.ReprocessChange{FailedName: "failed", Options: queue.ReprocessOptions{Namespace: "spooled"}}},
-		{"reprocess of an ID in flight", queue.ErrInFlight, queue.ReprocessChange{FailedName: "i"}},
-		{"reprocess under a bad name", queue.ErrInvalid, queue.ReprocessChange{FailedName: "a/b"}},
-		{"purge under an unknown name", queue.ErrNotFailed, queue.PurgeChange{FailedName: "unknown"}},
-		{"purge in another namespace", queue.ErrNotFailed, queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "spooled"}}},
-		{"purge in a bad namespace", queue.ErrInvalid, queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "a/"}}},
+		{"reprocess under an unknown name", queue.ErrNotFailed, queue.ReprocessChange{Ref: ref(mail, "unknown")}},
+		{"reprocess in another queue", queue.ErrNotFailed, queue.ReprocessChange{Ref: ref(spool, "failed")}},
+		{"reprocess of an ID in flight", queue.ErrInFlight, queue.ReprocessChange{Ref: ref(desk, "i")}},
+		{"reprocess under a bad name", queue.ErrInvalid, queue.ReprocessChange{Ref: ref(mail, "a/b")}},
+		{"purge under an unknown name", queue.ErrNotFailed, queue.PurgeChange{Ref: ref(mail, "unknown")}},
+		{"purge in another queue", queue.ErrNotFailed, queue.PurgeChange{Ref: ref(spool, "failed")}},
+		{"purge in a bad queue", queue.ErrInvalid, queue.PurgeChange{Ref: ref("a/", "failed")}},
 		{"flow with a held unique key", queue.ErrDuplicate, node(mail, "z", with(node(desk, "z"), unique("done", 0)))},
 		{"cancel of an unknown ID", queue.ErrNotFound, queue.CancelChange{Ref: ref(mail, "unknown")}},
 		{"run now of a failed message", queue.ErrNotFound, queue.RunNowChange{Ref: ref(mail, "failed")}},
@@ -173,11 +173,11 @@ func rollbackOnConflict(s *fixture) {
 		{queue.ErrGone, good[4]},      // failed already
 		{queue.ErrDuplicate, good[5]}, // enqueued already
 		{queue.ErrFailedExists, queue.FailChange{Receipt: free, Options: queue.FailOptions{As: "e"}}}, // taken just before
-		{queue.ErrLeased, good[n-5]},                             // loaded already
-		{queue.ErrStale, good[n-3]},                              // reaped already
-		{queue.ErrNotFailed, good[n-2]},                          // reprocessed already
-		{queue.ErrNotFailed, queue.PurgeChange{FailedName: "p"}}, // reprocessed already
-		{queue.ErrNotFailed, good[n-1]},                          // purged already
+		{queue.ErrLeased, good[n-5]},                                 // loaded already
+		{queue.ErrStale, good[n-3]},                                  // reaped already
+		{queue.ErrNotFailed, good[n-2]},                              // reprocessed already
+		{queue.ErrNotFailed, queue.PurgeChange{Ref: ref(desk, "p")}}, // reprocessed already
+		{queue.ErrNotFailed, good[n-1]},                              // purged already
 	} {
 		s.refusedAt(n, c.want, append(slices.Clone(good), c.change)...)
 	}

@@ -37,7 +37,7 @@ func (s *fixture) snapshot() snapshot {
 		s.must(err)
 	}
 	for space := range s.spaces {
-		v.failed[space] = s.listFailed(queue.FailedFilter{Namespace: space}, st.Revision)
+		v.failed[space] = s.listFailed(space, st.Revision)
 	}
 	return v
 }
@@ -45,22 +45,12 @@ func (s *fixture) snapshot() snapshot {
 // list returns a queue's live messages, with payloads if there are few.
 func (s *fixture) list(name string, revision uint64) []queue.Entry {
 	s.Helper()
-	es := s.pages(revision, func(o queue.ListOptions) (queue.Page, error) { return s.Store.List(s.ctx, name, o) })
+	es := s.pages(name, queue.ListOptions{State: queue.Live}, revision)
 	if len(es) > maxShown {
 		return es
 	}
-	shown := map[string][]queue.Entry{}
 	for i, e := range es {
-		if shown[e.ID] == nil {
-			one, err := s.Store.Show(s.ctx, name, e.ID)
-			s.must(err)
-			shown[e.ID] = one
-		}
-		if len(shown[e.ID]) == 0 {
-			s.Fatalf("%s: List returned %s, but Show did not", name, e.ID)
-		}
-		one := shown[e.ID][0]
-		shown[e.ID] = shown[e.ID][1:]
+		one := s.shown(e.Ref())
 		if pending := e.State != queue.Processing; pending != (one.Blocker.Reason != "") {
 			s.Fatalf("%s/%s is %s, with the blocker %q", name, e.ID, e.State, one.Blocker)
 		}
@@ -73,29 +63,24 @@ func (s *fixture) list(name string, revision uint64) []queue.Entry {
 		}
 		es[i] = one
 	}
-	for id, rest := range shown {
-		if len(rest) > 0 {
-			s.Fatalf("%s: Show returned %s, but List did not", name, id)
-		}
-	}
 	return es
 }
 
 // listFailed returns a namespace's failed messages, with payloads if there are few.
-func (s *fixture) listFailed(f queue.FailedFilter, revision uint64) []queue.Entry {
+func (s *fixture) listFailed(space string, revision uint64) []queue.Entry {
 	s.Helper()
-	es := s.pages(revision, func(o queue.ListOptions) (queue.Page, error) { return s.Store.ListFailed(s.ctx, f, o) })
+	es := s.pages("", queue.ListOptions{Namespace: &space}, revision)
 	if len(es) > maxShown {
 		return es
 	}
 	for i, e := range es {
-		one, err := s.Store.LookupFailed(s.ctx, e.FailedName, queue.FailedFilter{Namespace: f.Namespace})
+		one, err := s.Store.Show(s.ctx, e.Ref())
 		s.must(err)
 		e.Payload = one.Payload
 		e.Checkpoint = one.Checkpoint
 		e.History = one.History
 		if got, want := entryLine(one), entryLine(e); got != want {
-			s.Fatalf("ShowFailed and ListFailed differ\nshow: %s\nlist: %s", got, want)
+			s.Fatalf("Show and List differ\nshow: %s\nlist: %s", got, want)
 		}
 		es[i] = one
 	}
@@ -103,18 +88,18 @@ func (s *fixture) listFailed(f queue.FailedFilter, revision uint64) []queue.Entr
 }
 
 // pages reads a listing to its end.
-func (s *fixture) pages(revision uint64, page func(queue.ListOptions) (queue.Page, error)) []queue.Entry {
+func (s *fixture) pages(name string, o queue.ListOptions, revision uint64) []queue.Entry {
 	s.Helper()
 	var es []queue.Entry
-	for after := ""; ; {
-		p, err := page(queue.ListOptions{After: after, Limit: rules.MaxClaim})
-		s.must(err)
+	o.Limit = rules.MaxClaim
+	for {
+		p := s.page(name, o)
 		if p.Revision != revision || !p.Confirmed {
 			s.Fatalf("a page of revision %d, confirmed %v; want revision %d", p.Revision, p.Confirmed, revision)
 		}
 		es = append(es, p.Entries...)
-		after = p.Next
-		if after == "" {
+		o.After = p.Next
+		if o.After == "" {
 			return es
 		}
 	}

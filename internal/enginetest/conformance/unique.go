@@ -165,8 +165,8 @@ func uniqueOwner(s *fixture) {
 	s.holdsUnique(a, "u")
 	s.fail(s.running(), "no")
 	a = s.put(mail, "a", unique("u", 0))
-	s.refusedAt(0, queue.ErrDuplicate, queue.ReprocessChange{FailedName: "a"})
-	s.update(queue.PurgeChange{FailedName: "a"})
+	s.refusedAt(0, queue.ErrDuplicate, queue.ReprocessChange{Ref: ref(mail, "a")})
+	s.update(queue.PurgeChange{Ref: ref(mail, "a")})
 	s.holdsUnique(a, "u")
 }
 

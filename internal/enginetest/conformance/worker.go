@@ -72,7 +72,7 @@ func CheckWorkerCrashes(t *testing.T, store queue.Store, run func()) {
 		run()
 	}
 	wantCounts(t, store, 19, 1)
-	if _, err := store.LookupFailed(t.Context(), crashing, queue.FailedFilter{}); err != nil {
+	if p, err := store.List(t.Context(), "", queue.ListOptions{FailedName: crashing}); len(p.Entries) != 1 {
 		t.Errorf("the crashing message has not failed: %v", err)
 	}
 }

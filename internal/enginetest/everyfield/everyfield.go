@@ -89,9 +89,9 @@ func Check(t testing.TB, s queue.Store, name string, want queue.Message, advance
 		t.Fatal("IfExists: the message was enqueued a second time")
 	}
 
-	shown, err := s.Show(ctx, name, want.ID)
+	shown, err := s.Show(ctx, queue.Ref{Queue: name, ID: want.ID})
 	must(err)
-	entry := shown[0]
+	entry := shown
 	if want.Delay != 0 {
 		want.NotBefore = entry.EnqueuedAt.Add(want.Delay)
 		want.NotAfter = entry.EnqueuedAt.Add(want.TTL)

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -28,9 +29,22 @@ func (m *Model) fail(x *message, reported string) string {
 	return x.failedName()
 }
 
+// failure returns the failed generation that a step names or, if it names none,
+// the latest failure of its ID. It returns nil if there is none.
+func (m *Model) failure(st Step) *message {
+	if x := m.ended(st); x != nil && x.phase == failed {
+		return x
+	}
+	list := m.all(func(x *message) bool { return x.phase == failed && x.queue == st.Queue && x.id == st.IDs[0] })
+	if st.Gen != "" || list == nil {
+		return nil
+	}
+	return slices.MaxFunc(list, func(a, b *message) int { return cmp.Or(cmp.Compare(a.endedAt, b.endedAt), a.seq-b.seq) })
+}
+
 // removeFailed applies a Reprocess or Purge.
 func (m *Model) removeFailed(st Step) Result {
-	x := m.failedAs(st.Space, st.IDs[0])
+	x := m.failure(st)
 	if x == nil {
 		return refused(queue.ErrNotFailed)
 	}

@@ -81,13 +81,24 @@ func (m *Model) listFinished(st Step, got *Result) (want Result) {
 	return want
 }
 
-func (m *Model) showFinished(st Step, got *Result) Result {
+func (m *Model) show(st Step, got *Result) Result {
+	if live := m.selected(st.Queue, st.IDs[0], st.Gen); live != nil {
+		return Result{Entries: m.entries(st, live[len(live)-1:], got)}
+	}
 	x := m.ended(st)
 	if x != nil && x.tied && st.Gen == "" {
 		return *got
 	}
 	if x == nil || !m.listed(x) {
-		return refused(queue.ErrNotFound)
+		x = m.failure(st)
+		if x == nil {
+			return refused(queue.ErrNotFound)
+		}
+		m.reach("show: an earlier failure is found")
+		if m.RealClock && len(got.Entries) == 1 { // the model does not know which is the latest
+			st.Gen = got.Entries[0].Gen
+			x = cmp.Or(m.failure(st), x)
+		}
 	}
 	if m.retained(x) {
 		m.reach("outcome: the message is retained")

@@ -3,17 +3,18 @@ package history
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 
 	"example.com/holdfast/queue"
 )
 
-// Known shares receipts, generations and failed names between callers, so that
+// Known shares receipts, generations and failures between callers, so that
 // steps also use other callers' receipts and stale ones.
 type Known struct {
 	mu       sync.Mutex
 	receipts []string
-	failed   [][2]string // namespace and name
+	failed   []queue.Ref // likely to have failed
 	refs     []queue.Ref // enqueued or claimed
 	roots    []queue.Ref // the first of each flow or batch
 }
@@ -21,7 +22,7 @@ type Known struct {
 // otherNamespace is the second failed namespace.
 const otherNamespace = "aside"
 
-// Learn remembers the receipts, generations and failed names in a result.
+// Learn remembers the receipts, generations and failures in a result.
 func (k *Known) Learn(a Result) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -42,17 +43,23 @@ func (k *Known) Learn(a Result) {
 	}
 	if len(a.Refs) > 1 { // probably a flow, whose root can fail without a result that names it
 		k.roots = append(k.roots, a.Refs[0])
-		k.failed = append(k.failed, [2]string{"", a.Refs[0].ID})
+		k.failed = append(k.failed, a.Refs[0])
 	}
-	if a.Failed != "" { // the result has no namespace, so guess
-		k.failed = append(k.failed, [2]string{"", a.Failed})
+	if id, _, _ := strings.Cut(a.Failed, "~"); id != "" { // the result has only a name, so guess
+		for _, text := range slices.Backward(k.receipts) {
+			if r, _ := queue.ParseReceipt(text); r.ID == id { // it came from Receipt.String
+				k.failed = append(k.failed, r.Ref())
+				break
+			}
+		}
 	}
 	for _, s := range a.Entries {
+		ref := queue.Ref{Queue: s.Queue, ID: s.ID, Generation: s.Gen}
 		switch {
 		case s.Receipt != "" && !slices.Contains(k.receipts, s.Receipt):
 			k.receipts = append(k.receipts, s.Receipt)
-		case s.Failed != "" && !slices.Contains(k.failed, [2]string{s.Space, s.Failed}):
-			k.failed = append(k.failed, [2]string{s.Space, s.Failed})
+		case s.Failed != "" && !slices.Contains(k.failed, ref):
+			k.failed = append(k.failed, ref)
 		}
 	}
 }
@@ -70,15 +77,14 @@ func (k *Known) receiptBefore(n int) string {
 	return k.receipts[max(0, len(k.receipts)-1-n)]
 }
 
-// failedName returns a name that is likely to belong to a failed message.
-func (k *Known) failedName(rng *rand.Rand, ids []string) (namespace, name string) {
+// failure returns a message that is likely to have failed.
+func (k *Known) failure(rng *rand.Rand, name string, ids []string) queue.Ref {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if n := len(k.failed); n > 0 && rng.IntN(3) > 0 {
-		g := k.failed[max(0, n-1-rng.IntN(3))]
-		return g[0], g[1]
+		return k.failed[max(0, n-1-rng.IntN(3))]
 	}
-	return pick(rng, "", "", otherNamespace), pick(rng, ids...)
+	return queue.Ref{Queue: name, ID: pick(rng, ids...)}
 }
 
 // ref returns a random recent generation or root, or zero if there is none.

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -54,7 +55,7 @@ var weights = []weight{
 	{Cancel, 7, Cancellation},
 	{Advance, 6, Pressure}, {Pause, 3, Pressure}, {Configure, 3, Pressure}, {Enqueue, 3, Pressure},
 	{SaveCheckpoint, 12, Checkpoints}, {Reap, 8, Checkpoints}, {Claim, 6, Checkpoints}, {Show, 2, Checkpoints},
-	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes}, {ListFinished, 1, Outcomes}, {ShowFinished, 2, Outcomes},
+	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes}, {ListFinished, 1, Outcomes}, {Show, 2, Outcomes},
 	{SetPeriodic, 4, Schedules}, {RunPeriodic, 2, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
 	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 3, Schedules},
 	{Enqueue, 10, Groups}, {Claim, 4, Groups}, {Configure, 3, Groups}, {Pause, 2, Groups}, {Resume, 2, Groups},
@@ -122,10 +123,15 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 			st.N = pick(rng, 0, 0, 1)
 		}
 	case Reprocess, Purge:
-		st.Queue = ""
-		var name string
-		st.Space, name = k.failedName(rng, x.IDs)
-		st.IDs = []string{name}
+		ref := k.failure(rng, st.Queue, x.IDs)
+		if x.Unit == 0 { // on a real clock the model cannot tell which failure is the latest
+			ref.Generation = cmp.Or(ref.Generation, "unknown")
+		} else if rng.IntN(3) == 0 {
+			ref.Generation = ""
+		}
+		st.Queue = ref.Queue
+		st.IDs = []string{ref.ID}
+		st.Gen = ref.Generation
 		st.WithoutChildren = op == Reprocess && x.has(Flows) && rng.IntN(2) == 0
 		st.FromStart = op == Reprocess && x.has(Checkpoints) && rng.IntN(2) == 0
 	case Pause, Resume:
@@ -152,8 +158,8 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st.N = 1 + rng.IntN(3)
 	case ListFinished:
 		st.State = pick(rng, "", "", queue.Completed, queue.Failed, queue.Cancelled, queue.Expired)
-	case Show, ShowFinished:
-		st.IDs = []string{pick(rng, x.IDs...)}
+	case Show:
+		x.ref(&st, rng, k)
 	case Update:
 		st.Queue = ""
 		if x.has(Flows|Cancellation) && rng.IntN(3) == 0 { // leaves the descendants to a later call

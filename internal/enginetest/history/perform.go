@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -87,10 +86,13 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	case Reap:
 		return reap(ctx, s, st, r)
 	case Reprocess:
-		o := queue.ReprocessOptions{Namespace: st.Space, WithoutChildren: st.WithoutChildren, FromStart: st.FromStart}
-		err = byname.Reprocess(ctx, s, st.IDs[0], o)
+		o := queue.ReprocessOptions{WithoutChildren: st.WithoutChildren, FromStart: st.FromStart}
+		_, err = s.Update(ctx, queue.ReprocessChange{Ref: refOf(st), Options: o})
+		if refused, ok := errors.AsType[*queue.UpdateError](err); ok && !errors.Is(err, queue.ErrUncertain) {
+			err = refused.Err
+		}
 	case Purge:
-		err = byname.Purge(ctx, s, st.IDs[0], queue.PurgeOptions{Namespace: st.Space})
+		err = s.Purge(ctx, refOf(st))
 	case Clear:
 		a.Count, err = s.Clear(ctx, st.Queue, queue.ClearOptions{Leased: st.Leased})
 	case DeleteQueue:

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -25,29 +26,27 @@ func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 		a.Cursor, err = s.Cursor(ctx, st.Queue)
 	case List:
 		var page queue.Page
-		page, err = s.List(ctx, st.Queue, queue.ListOptions{State: st.State, Key: st.Key, Limit: rules.MaxClaim})
+		page, err = s.List(ctx, st.Queue, queue.ListOptions{State: cmp.Or(st.State, queue.Live), Key: st.Key, Limit: rules.MaxClaim})
 		a.Revision = page.Revision
 		entries = page.Entries
 	case ListFailed:
 		var page queue.Page
-		page, err = s.ListFailed(ctx, queue.FailedFilter{Namespace: st.Space, Queue: st.Queue}, queue.ListOptions{Limit: rules.MaxClaim})
+		page, err = s.List(ctx, st.Queue, queue.ListOptions{Namespace: new(st.Space), Limit: rules.MaxClaim})
 		a.Revision = page.Revision
 		entries = page.Entries
 	case ListFinished:
 		var page queue.Page
-		page, err = s.ListFinished(ctx, st.Queue, queue.ListOptions{State: st.State, Limit: rules.MaxClaim})
+		page, err = s.List(ctx, st.Queue, queue.ListOptions{State: cmp.Or(st.State, queue.Finished), Limit: rules.MaxClaim})
 		a.Revision = page.Revision
 		entries = page.Entries
-	case ShowFinished:
+	case Show:
 		var e queue.Entry
-		e, err = s.ShowFinished(ctx, refOf(st))
+		e, err = s.Show(ctx, refOf(st))
 		if err == nil {
 			entries = append(entries, e)
 		}
 	case Peek:
 		entries, err = s.Peek(ctx, st.Queue, st.N)
-	case Show:
-		entries, err = s.Show(ctx, st.Queue, st.IDs[0])
 	case Outcome:
 		var o queue.Outcome
 		o, err = s.Outcome(ctx, refOf(st))

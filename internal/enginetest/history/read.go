@@ -32,17 +32,12 @@ func (m *Model) read(st Step, got *Result) (want Result) {
 		want.Entries = m.entries(st, m.listFailed(st, got), got)
 	case ListFinished:
 		return m.listFinished(st, got)
-	case ShowFinished:
-		return m.showFinished(st, got)
 	case Peek:
 		want.Entries = m.peek(st, got)
 	case ListGroups:
 		want.Groups = m.listGroups(st.Queue)
 	case Show:
-		want.Entries = m.entries(st, m.selected(st.Queue, st.IDs[0], ""), got)
-		if want.Entries == nil {
-			return refused(queue.ErrNotFound)
-		}
+		return m.show(st, got)
 	case Outcome:
 		return m.outcome(st, got)
 	case Children:
@@ -104,7 +99,7 @@ func (m *Model) listFailed(st Step, got *Result) []*message {
 func (m *Model) entries(st Step, list []*message, got *Result) (out []Entry) {
 	for i, x := range list {
 		s := m.entry(x, nth(got.Entries, i))
-		if st.Op == Peek || st.Op == Show || st.Op == ShowFinished {
+		if st.Op == Peek || st.Op == Show {
 			s.History = historyOf(x)
 			s.Content = x.content
 		}

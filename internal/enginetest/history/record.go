@@ -119,7 +119,7 @@ func (x Mix) ReadSteps() []Step {
 		for _, id := range x.IDs {
 			out = append(out, Step{Op: Show, Queue: name, IDs: []string{id}})
 			if x.has(Outcomes) {
-				out = append(out, Step{Op: Outcome, Queue: name, IDs: []string{id}}, Step{Op: ShowFinished, Queue: name, IDs: []string{id}})
+				out = append(out, Step{Op: Outcome, Queue: name, IDs: []string{id}})
 			}
 			if x.has(Flows) {
 				out = append(out, Step{Op: Children, Queue: name, IDs: []string{id}})

@@ -42,7 +42,6 @@ const (
 	List         = "list"
 	ListFailed   = "list failed"
 	ListFinished = "list finished"
-	ShowFinished = "show finished"
 	Peek         = "peek"
 	Show         = "show"
 	Outcome      = "outcome"
@@ -60,7 +59,7 @@ const (
 type Step struct {
 	Op      string   `json:"op"`
 	Queue   string   `json:"queue,omitempty"`
-	IDs     []string `json:"ids,omitempty"` // message IDs; purge, reprocess: the failed name
+	IDs     []string `json:"ids,omitempty"` // message IDs
 	Receipt string   `json:"receipt,omitempty"`
 	Gen     string   `json:"gen,omitempty"` // cancel, run now, outcome, children
 

@@ -2,8 +2,6 @@ package liveness
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"testing/synctest"
 	"time"
 
@@ -67,7 +65,7 @@ func (s *sim) auditHistories() {
 		if !j.acked || j.unrecorded || j.message.Retention != rules.MaxLease || s.storeFault.isOutage() {
 			continue
 		}
-		e, err := s.observer.handle.Store.ShowFinished(context.Background(), j.ref)
+		e, err := s.observer.handle.Store.Show(context.Background(), j.ref)
 		if err != nil || len(e.History) == 0 {
 			s.violate(ruleHistory, j.name, "it has no history: %v", err)
 		} else if last := e.History[len(e.History)-1]; last.Number != j.claim.attempt || last.Ended != "completed" {
@@ -83,13 +81,14 @@ const recheckEvery = 10 * time.Minute
 func (s *sim) show(j *job) (e queue.Entry, live bool) {
 	ctx := context.Background()
 	store := s.observer.handle.Store
-	entries, err := store.Show(ctx, j.ref.Queue, j.ref.ID)
-	if !errors.Is(err, queue.ErrNotFound) {
+	page, err := store.List(ctx, j.ref.Queue, queue.ListOptions{State: queue.Live, ID: j.ref.ID})
+	s.must(err)
+	for _, listed := range page.Entries {
+		shown, err := store.Show(ctx, listed.Ref())
 		s.must(err)
-	}
-	i := slices.IndexFunc(entries, func(e queue.Entry) bool { return s.jobOf(e.Ref(), e.Payload) == j })
-	if i >= 0 {
-		return entries[i], true
+		if s.jobOf(shown.Ref(), shown.Payload) == j {
+			return shown, true
+		}
 	}
 	outcome, err := store.Outcome(ctx, j.ref)
 	s.must(err)
@@ -103,15 +102,13 @@ func (s *sim) show(j *job) (e queue.Entry, live bool) {
 
 // find returns the job of a live message, which the audit watches from then on.
 func (s *sim) find(ref queue.Ref) (*job, queue.Entry) {
-	entries, _ := s.observer.handle.Store.Show(context.Background(), ref.Queue, ref.ID) // none on an error
-	for _, e := range entries {
-		if e.Generation == ref.Generation {
-			j := s.jobOf(ref, e.Payload)
-			if !j.owed {
-				s.owe(j)
-			}
-			return j, e
-		}
+	e, err := s.observer.handle.Store.Show(context.Background(), ref)
+	if err != nil || !e.State.Live() {
+		return nil, queue.Entry{}
 	}
-	return nil, queue.Entry{}
+	j := s.jobOf(ref, e.Payload)
+	if !j.owed {
+		s.owe(j)
+	}
+	return j, e
 }

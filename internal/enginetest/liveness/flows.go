@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -115,10 +114,10 @@ func (p *producer) offerFlow(root *job) bool {
 func (p *producer) reprocessAll() {
 	var page queue.Page
 	_ = p.call(func(ctx context.Context, store queue.Store) (err error) { // on an error the page is empty
-		page, err = store.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})
+		page, err = store.List(ctx, "", queue.ListOptions{Namespace: new("")})
 		return err
 	})
-	var names []string
+	var refs []queue.Ref
 	var jobs []*job
 	for _, e := range page.Entries {
 		j := p.generations[e.Generation]
@@ -127,13 +126,14 @@ func (p *producer) reprocessAll() {
 		}
 		p.failed(j, e.Error)
 		if j.crashes == 0 && !j.oversized {
-			names = append(names, e.FailedName)
+			refs = append(refs, e.Ref())
 			jobs = append(jobs, j)
 		}
 	}
 	for i, j := range jobs {
 		err := p.call(func(ctx context.Context, store queue.Store) error {
-			return byname.Reprocess(ctx, store, names[i], queue.ReprocessOptions{})
+			_, err := store.Update(ctx, queue.ReprocessChange{Ref: refs[i]})
+			return err
 		})
 		p.note(j.name, "Reprocess returns %v", err)
 		for ; err == nil && j != nil; j = j.parent { // a parent may return with its child

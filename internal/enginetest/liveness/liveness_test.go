@@ -175,14 +175,12 @@ func (m mutant) edit(change queue.Change) queue.Change {
 	return change
 }
 
-func (m mutant) Show(ctx context.Context, name, id string) ([]queue.Entry, error) {
-	entries, err := m.Store.Show(ctx, name, id)
+func (m mutant) Show(ctx context.Context, ref queue.Ref) (queue.Entry, error) {
+	e, err := m.Store.Show(ctx, ref)
 	if m.bug == blamesPause {
-		for i := range entries {
-			entries[i].Blocker = queue.Blocker{Reason: queue.BlockedByPause}
-		}
+		e.Blocker = queue.Blocker{Reason: queue.BlockedByPause}
 	}
-	return entries, err
+	return e, err
 }
 
 func (m mutant) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, error) {
@@ -200,8 +198,8 @@ func (m mutant) Enqueue(ctx context.Context, name string, in queue.Message) (que
 		return queue.Enqueued{}, queue.ErrFull
 	}
 	if m.bug == keepsCancelled && in.IfExists == queue.Keep {
-		if entries, err := m.Store.Show(ctx, name, in.ID); err == nil {
-			return queue.Enqueued{Queue: name, ID: in.ID, Generation: entries[0].Generation, Kept: true}, nil
+		if shown, err := m.Store.Show(ctx, queue.Ref{Queue: name, ID: in.ID}); err == nil && shown.State.Live() {
+			return queue.Enqueued{Queue: name, ID: in.ID, Generation: shown.Generation, Kept: true}, nil
 		}
 	}
 	if m.bug == refusesReplace && in.IfExists == queue.Replace {

@@ -103,7 +103,7 @@ func (s *sim) auditSchedules() {
 }
 
 func (s *sim) liveTicks(c *schedule) (ticks []queue.Entry) {
-	page, err := s.observer.handle.Store.List(context.Background(), c.Queue, queue.ListOptions{Limit: rules.MaxClaim})
+	page, err := s.observer.handle.Store.List(context.Background(), c.Queue, queue.ListOptions{State: queue.Live, Limit: rules.MaxClaim})
 	s.must(err)
 	for _, e := range page.Entries {
 		if strings.HasPrefix(e.ID, c.Name) {

@@ -97,7 +97,7 @@ func TestCommandsExist(t *testing.T) {
 func TestUnknownCommandsAreCaught(t *testing.T) {
 	p := pageWith("sh", `holdfast --store x work q -c 2 -- grep --color  # don't --check
 echo 1 | holdfast push q
-id=$(holdfast failed frob)
+id=$(holdfast periodic frob)
 holdfast enqueue q '"a; --b"' \
   --later
 holdfast work q -- holdfast status --delay=1s`)

@@ -62,7 +62,7 @@ func CollectAll(s *holdfast.Store, want string) error {
 // CheckWritable enqueues a probe message, which must survive any later crash.
 func CheckWritable(s *holdfast.Store, j *explore.Journal) error {
 	ctx := context.Background()
-	_, err := s.Show(ctx, "probe", "p")
+	_, err := s.Show(ctx, queue.Ref{Queue: "probe", ID: "p"})
 	if _, acked := j.Last("probe", explore.Acked); acked && err != nil {
 		return fmt.Errorf("message enqueued after the recovery: %w", err)
 	}

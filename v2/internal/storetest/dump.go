@@ -54,29 +54,25 @@ func DumpStore(s *holdfast.Store) (string, error) {
 			return "", err
 		}
 		fmt.Fprintf(&b, "  cursor %q\n", cursor)
-		page, err := s.List(ctx, name, queue.ListOptions{})
+		page, err := s.List(ctx, name, queue.ListOptions{State: queue.Live})
 		if err != nil {
 			return "", err
 		}
 		for _, e := range page.Entries {
-			shown, err := s.Show(ctx, name, e.ID)
+			shown, err := s.Show(ctx, e.Ref())
 			if err != nil {
 				return "", err
 			}
-			for _, x := range shown {
-				if x.Seq == e.Seq {
-					fmt.Fprintf(&b, "  %s\n", describe(x))
-				}
-			}
+			fmt.Fprintf(&b, "  %s\n", describe(shown))
 		}
 	}
 	for _, space := range []string{"", OtherNamespace} {
-		failed, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
+		failed, err := s.List(ctx, "", queue.ListOptions{Namespace: new(space)})
 		if err != nil {
 			return "", err
 		}
 		for _, e := range failed.Entries {
-			x, err := s.LookupFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: space})
+			x, err := s.Show(ctx, e.Ref())
 			if err != nil {
 				return "", err
 			}

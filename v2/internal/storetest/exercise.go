@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -70,13 +69,13 @@ func ExerciseAPI(ctx context.Context, dir string) error {
 			return err
 		}},
 		{"peek", func() error { _, err := s.Peek(ctx, "mail", 5); return err }},
-		{"list", func() error { _, err := s.List(ctx, "mail", queue.ListOptions{}); return err }},
-		{"show", func() error { _, err := s.Show(ctx, "mail", held[4].Receipt.ID); return err }},
-		{"list failed", func() error { _, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}); return err }},
+		{"list", func() error { _, err := s.List(ctx, "mail", queue.ListOptions{State: queue.Live}); return err }},
+		{"show", func() error { _, err := s.Show(ctx, held[4].Receipt.Ref()); return err }},
+		{"list failed", func() error { _, err := s.List(ctx, "", queue.ListOptions{Namespace: new("")}); return err }},
 		{"show failed", func() error {
-			return Second(s.LookupFailed(ctx, held[3].Receipt.ID, queue.FailedFilter{}))
+			return Second(s.Show(ctx, held[3].Receipt.Ref()))
 		}},
-		{"purge", func() error { return byname.Purge(ctx, s, held[3].Receipt.ID, queue.PurgeOptions{}) }},
+		{"purge", func() error { return s.Purge(ctx, held[3].Receipt.Ref()) }},
 	}
 	last := []apiStep{
 		{"clear", func() error { _, err := s.Clear(ctx, "mail", queue.ClearOptions{Leased: true}); return err }},
@@ -164,7 +163,7 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 		{"reap one", func() error { return reap(1, queue.ReapedByOperator, queue.ReapOptions{Receipt: &held[3].Receipt}) }},
 		{"extend what was reaped", func() error { _, err := s.Extend(ctx, held[3].Receipt, time.Hour); return err }},
 		{"reap skips live holders", func() error { return reap(0, "", queue.ReapOptions{}) }},
-		{"reprocess", func() error { return byname.Reprocess(ctx, s, held[1].Receipt.ID, queue.ReprocessOptions{}) }},
+		{"reprocess", func() error { return s.Reprocess(ctx, held[1].Receipt.Ref()) }},
 		{"holder", func() error {
 			file, err := filestore.Of(s).Holder(ctx)
 			if err != nil {
@@ -204,14 +203,14 @@ func leaseSteps(ctx context.Context, s *holdfast.Store, dir string) []apiStep {
 		{"claim of a paused queue", take(0, queue.ClaimOptions{})},
 		{"resume", func() error { return s.Resume(ctx, "lease", queue.ResumeOptions{}) }},
 		{"purge from a namespace", func() error {
-			page, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: "aside"}, queue.ListOptions{})
+			page, err := s.List(ctx, "", queue.ListOptions{Namespace: new("aside")})
 			if err == nil {
 				err = mustCount(len(page.Entries), 1)
 			}
 			if err != nil {
 				return err
 			}
-			return byname.Purge(ctx, s, page.Entries[0].FailedName, queue.PurgeOptions{Namespace: "aside"})
+			return s.Purge(ctx, page.Entries[0].Ref())
 		}},
 		{"wait for a message", func() error {
 			wait := func(waiter *holdfast.Store) error { return waiter.WaitDue(ctx, "awaited") }

@@ -53,7 +53,7 @@ func readSteps(t testing.TB, s *holdfast.Store, queues []string) []history.Step 
 	t.Helper()
 	mix := history.Mix{Queues: queues}
 	for _, name := range queues {
-		page, err := s.List(t.Context(), name, queue.ListOptions{Limit: rules.MaxClaim})
+		page, err := s.List(t.Context(), name, queue.ListOptions{State: queue.Live, Limit: rules.MaxClaim})
 		Must(t, err)
 		for _, e := range page.Entries {
 			mix.IDs = append(mix.IDs, e.ID)

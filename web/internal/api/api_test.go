@@ -74,7 +74,7 @@ func TestMessageLifecycle(t *testing.T) {
 	if got := must[failOut](t, 200, do("/v1/fail", `{"receipt":"`+d.Receipt+`","error":"never","as":"a.bad"}`)); got.FailedName != "a.bad" {
 		t.Errorf("failed: %+v", got)
 	}
-	page := must[pageLine](t, 200, second(s.get("/v1/messages?state=failed&queue=chat/in")))
+	page := must[pageLine](t, 200, second(s.get("/v1/messages?failed_name=a.bad&namespace=&queue=chat/in")))
 	if len(page.Entries) != 1 || page.Entries[0].Error != "never" || page.Entries[0].FailedName != "a.bad" {
 		t.Errorf("failed: %+v", page)
 	}
@@ -82,7 +82,7 @@ func TestMessageLifecycle(t *testing.T) {
 	if e.PayloadText != `{"n":12345678901234567890.10,"h":"<b>"}` || e.State != "failed" {
 		t.Errorf("failed message: %+v", e)
 	}
-	do("/v1/reprocess", `{"failed_name":"a.bad"}`)
+	do("/v1/reprocess", `{"queue":"chat/in","id":"a"}`)
 	d = claimOne()
 	if d.ID != "a" {
 		t.Errorf("after reprocess: %+v", d)
@@ -107,7 +107,7 @@ func TestMessageLifecycle(t *testing.T) {
 	if got := must[wire.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","max_failures":1,"error":"x"}`)); got.Result != "failed" || got.FailedName != d.ID {
 		t.Errorf("retried at the cap: %+v", got)
 	}
-	do("/v1/purge", `{"failed_name":"`+d.ID+`"}`)
+	do("/v1/purge", `{"queue":"chat/in","id":"`+d.ID+`"}`)
 	if all := must[messageOut](t, 200, second(s.get("/v1/message?queue=chat/in&id="+map[string]string{"b": "c", "c": "b"}[d.ID]))); len(all.Entry.Payload) == 0 {
 		t.Errorf("message: %+v", all)
 	}
@@ -138,8 +138,8 @@ func TestRefusals(t *testing.T) {
 		"a bad receipt":           {"/v1/ack", `{"receipt":"x"}`, 400, "invalid_receipt"},
 		"a leased message":        {"/v1/load", `{"queue":"mail","id":"a","lease_ms":1}`, 409, "leased"},
 		"an unknown message":      {"/v1/load", `{"queue":"mail","id":"b","lease_ms":1}`, 404, "not_found"},
-		"a name and an ID":        {"/v1/purge", `{"failed_name":"a","queue":"mail","id":"a"}`, 400, "invalid"},
-		"an unknown failure":      {"/v1/purge", `{"failed_name":"a"}`, 404, "not_failed"},
+		"a failed name":           {"/v1/purge", `{"failed_name":"a","queue":"mail","id":"a"}`, 400, "invalid"},
+		"an unknown failure":      {"/v1/purge", `{"queue":"mail","id":"a"}`, 404, "not_failed"},
 		"another store's receipt": {"/v1/ack", `{"receipt":"other:mail:a:` + d.Generation + `:1"}`, 400, "invalid_receipt"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -64,6 +64,10 @@ func decodeQuery(query string, v any) error {
 			}
 			continue
 		}
+		if at.Kind() == reflect.Pointer {
+			at.Set(reflect.New(at.Type().Elem()))
+			at = at.Elem()
+		}
 		switch at.Kind() {
 		case reflect.String:
 			at.SetString(values[0])

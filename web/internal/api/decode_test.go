@@ -48,7 +48,7 @@ func TestInvalidBodies(t *testing.T) {
 		"null batch":                 {"/v1/enqueue-batch", `{"queue":"a","messages":null}`, "from 1 to"},
 		"batch not an array":         {"/v1/enqueue-batch", `{"queue":"a","messages":{}}`, "messages must be an array"},
 		"null":                       {"/v1/reap", `null`, "not one JSON object"},
-		"a null filter":              {"/v1/select-failed", `{"error_group":null}`, "error_group"},
+		"a null filter":              {"/v1/select-failed", `{"pattern":null}`, "pattern"},
 		"a bad time":                 {"/v1/enqueue", `{"queue":"a","payload":1,"not_before":"soon"}`, "not_before must be an RFC 3339 time"},
 		"duplicate field in a batch": {"/v1/enqueue-batch", `{"queue":"a","messages":[{"payload":null,"payload":1}]}`, "twice"},
 	} {

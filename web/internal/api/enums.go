@@ -29,7 +29,7 @@ var enums = map[string][]string{
 	"ReturnReason": {"reaped", "retried", "released", "unhandled", "reprocessed"},
 	"ReturnResult": {"retried", "reaped", "failed", "cancelled", "expired"},
 	"Severity":     {"healthy", "warning", "problem", "outage"},
-	"StateFilter":  {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "expired", "finished"},
+	"StateFilter":  {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "expired", "pending", "live", "finished"},
 	"State":        {"ready", "scheduled", "blocked", "processing", "failed", "completed", "cancelled", "expired", "unknown"},
 }
 

@@ -18,47 +18,32 @@ import (
 const maxSelections = 16
 
 type failedIn struct {
-	Queue      string  `json:"queue" doc:"with id, selects the latest failure of that message"`
-	ID         string  `json:"id"`
-	Name       string  `json:"failed_name" doc:"instead of queue and id"`
-	Namespace  string  `json:"namespace" doc:"of failed_name; omit for the default namespace"`
-	Generation string  `json:"generation" doc:"if set, the message must have this generation"`
+	Queue      string  `json:"queue" required:"true"`
+	ID         string  `json:"id" required:"true"`
+	Generation string  `json:"generation" doc:"default: the latest failure of the ID"`
 	Attempts   *uint64 `json:"attempts" doc:"if set, the message must have this many attempts"`
 }
 
-// find returns the failed message with the name, or with the queue and ID.
-func (in failedIn) find(ctx context.Context, s queue.Store) (queue.Entry, error) {
-	switch {
-	case in.Name != "" && in.Queue == "" && in.ID == "":
-		return s.LookupFailed(ctx, in.Name, queue.FailedFilter{Namespace: in.Namespace})
-	case in.Queue != "" && in.ID != "" && in.Name == "" && in.Namespace == "":
-		return s.ShowFailed(ctx, queue.Ref{Queue: in.Queue, ID: in.ID, Generation: in.Generation})
-	}
-	return queue.Entry{}, badf("give either queue and id, or failed_name with its namespace")
+func (in failedIn) ref() queue.Ref {
+	return queue.Ref{Queue: in.Queue, ID: in.ID, Generation: in.Generation}
 }
 
 // entry returns the failed message without its payload, or ErrNotFailed.
 func (in failedIn) entry(ctx context.Context, s queue.Store) (queue.Entry, error) {
-	e, err := in.find(ctx, s)
+	e, err := ops.Failure(ctx, s, in.ref())
 	if err != nil {
 		return e, err
 	}
 	e.Payload = nil
 	e.Checkpoint = nil
-	otherGeneration := in.Generation != "" && in.Generation != e.Generation
-	otherAttempt := in.Attempts != nil && *in.Attempts != e.Attempts
-	if otherGeneration || otherAttempt {
-		return e, fmt.Errorf("%q has failed again since it was listed: %w", e.FailedName, queue.ErrNotFailed)
+	if in.Attempts != nil && *in.Attempts != e.Attempts {
+		return e, fmt.Errorf("%s/%s has failed again since it was listed: %w", e.Queue, e.ID, queue.ErrNotFailed)
 	}
 	return e, nil
 }
 
 // target returns the failure that in names.
 func (in failedIn) target(ctx context.Context, s *Server) (ops.Target, error) {
-	// A name alone needs no read.
-	if in.Name != "" && in == (failedIn{Name: in.Name, Namespace: in.Namespace}) {
-		return ops.Target{Namespace: in.Namespace, FailedName: in.Name}, nil
-	}
 	e, err := in.entry(ctx, s.Store)
 	if err != nil {
 		return ops.Target{}, err

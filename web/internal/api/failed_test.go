@@ -58,12 +58,12 @@ func TestBulkSparesLaterFailures(t *testing.T) {
 			s.failWith(fmt.Sprint("m", i), fmt.Sprint("HTTP 429 for user ", i))
 		}
 		s.failWith("other", "HTTP 500 for user 1")
-		groups := query[groupsOut](s, "/v1/failed-groups?limit=1", "")
-		if len(groups.Groups) != 1 || groups.Groups[0].Queues["q"] != 1100 || groups.Total != 1101 || groups.TotalGroups != 2 {
-			t.Fatalf("groups: %+v", groups)
+		got := query[failuresOut](s, "/v1/failures?limit=1", "")
+		if len(got.Patterns) != 1 || got.Patterns[0].Queues["q"] != 1100 || got.Total != 1101 || got.TotalPatterns != 2 {
+			t.Fatalf("groups: %+v", got)
 		}
-		selection := s.selected(`{"error_group":"`+groups.Groups[0].ID+`"}`, 1100)
-		query[nothing](s, "/v1/reprocess", `{"failed_name":"m7","attempts":1}`)
+		selection := s.selected(`{"pattern":"`+got.Patterns[0].ID+`"}`, 1100)
+		query[nothing](s, "/v1/reprocess", `{"queue":"q","id":"m7","attempts":1}`)
 		s.failWith("m7", "HTTP 429 for user 7")
 		s.failWith("new", "HTTP 429 for user 8")
 
@@ -72,8 +72,8 @@ func TestBulkSparesLaterFailures(t *testing.T) {
 		}
 		s.selected(`{}`, 3)
 		s.selected(`{"messages":[]}`, 0)
-		s.selected(`{"messages":[{"failed_name":"new"},{"failed_name":"new"}]}`, 1)
-		s.selected(`{"messages":[{"failed_name":"m7","attempts":1},{"failed_name":"new","attempts":1}]}`, 1)
+		s.selected(`{"messages":[{"queue":"q","id":"new"},{"queue":"q","id":"new"}]}`, 1)
+		s.selected(`{"messages":[{"queue":"q","id":"m7","attempts":1},{"queue":"q","id":"new","attempts":1}]}`, 1)
 		status, body := s.post("/v1/"+action+"-selection", `{"selection":"expired"}`)
 		refused(t, status, body, 404, "no_selection")
 	}
@@ -137,7 +137,7 @@ func TestBulkCountsParentsThatAreGone(t *testing.T) {
 		s.failWith(fmt.Sprint("m", i), "no")
 	}
 	selection := s.selected(`{}`, 1002)
-	query[nothing](s, "/v1/purge", `{"failed_name":"purged"}`)
+	query[nothing](s, "/v1/purge", `{"queue":"q","id":"purged"}`)
 	query[nothing](s, "/v1/reprocess-selection", selection)
 	for _, id := range []string{"completed-child", "completed"} {
 		query[nothing](s, "/v1/ack", `{"receipt":"`+s.leased(id)+`"}`)

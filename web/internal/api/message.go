@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -28,16 +27,13 @@ func message(ctx context.Context, s *Server, in refIn) (out messageOut, err erro
 	if err != nil {
 		return out, err
 	}
-	if o.State == queue.Unknown {
-		return out, fmt.Errorf("%s/%s: %w", in.Queue, in.ID, queue.ErrNotFound)
-	}
 	out = messageOut{Outcome: wire.OutcomeOf(o), Ancestors: []wire.Outcome{}}
 	if e != nil {
 		out.Entry = new(entryOf(*e))
 	}
 	for e != nil && e.Parent.ID != "" {
 		o, e, err = ops.Show(ctx, s.Reader, e.Parent)
-		if err != nil {
+		if err != nil && !errors.Is(err, queue.ErrNotFound) {
 			return out, err
 		}
 		out.Ancestors = slices.Insert(out.Ancestors, 0, wire.OutcomeOf(o))

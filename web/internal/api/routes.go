@@ -35,7 +35,7 @@ var routes = []route{
 	post("/v1/forget", smallBody, "Delete a retained message and its outcome before their retention ends.", forget),
 	post("/v1/run-now", smallBody, "Make a message due now. It still waits for its key, its children and the queue's limits.", runNow),
 
-	get("/v1/failed-groups", "Group failed messages by error.", failedGroups),
+	get("/v1/failures", "Count failed messages by error pattern.", failures),
 	post("/v1/reprocess", smallBody, "Return a failed message to its queue.", reprocess),
 	post("/v1/purge", smallBody, "Delete a failed message.", purge),
 	post("/v1/select-failed", oneBody, "Select failed messages for a bulk action, without changing them. An empty object selects all.", selectFailed),

@@ -100,7 +100,11 @@ func TestEnumsMatchConstants(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := slices.Sorted(slices.Values(enums[c.enum])); !slices.Equal(got, want) {
+		listed := enums[c.enum]
+		if c.enum == "State" { // some states are only filters
+			listed = slices.Concat(listed, enums["StateFilter"])
+		}
+		if got := slices.Compact(slices.Sorted(slices.Values(listed))); !slices.Equal(got, want) {
 			t.Errorf("enums.go lists %q as %s, but %s has %q", got, c.enum, c.dir, want)
 		}
 	}

@@ -28,13 +28,15 @@ type filterIn struct {
 	Since time.Time `json:"since" null:"false" doc:"only finished messages that ended at or after this time"`
 	Until time.Time `json:"until" null:"false" doc:"only finished messages that ended before this time"`
 
-	ErrorGroup string `json:"error_group" null:"false" doc:"only failed messages in the error group with this ID from /v1/failed-groups"`
+	Pattern    string  `json:"pattern" null:"false" doc:"only failed messages with the error pattern that has this ID in /v1/failures"`
+	FailedName string  `json:"failed_name" null:"false" doc:"only failed messages with exactly this failed name"`
+	Namespace  *string `json:"namespace" null:"false" doc:"only failed messages in this namespace; empty: the default namespace"`
 }
 
 func (in filterIn) filter(state queue.State) ops.Filter {
 	return ops.Filter{
 		Queue: in.Queue, State: state, Text: in.Text, Key: in.Key, Group: in.Group, Kind: in.Kind,
-		Since: in.Since, Until: in.Until, ErrorGroup: in.ErrorGroup,
+		Since: in.Since, Until: in.Until, Pattern: in.Pattern, FailedName: in.FailedName, Namespace: in.Namespace,
 	}
 }
 
@@ -48,7 +50,7 @@ func (in limitIn) limit() (int, error) {
 
 type messagesIn struct {
 	filterIn
-	State queue.State `json:"state" enum:"StateFilter" doc:"finished selects all the states in which a message can end; default: live and failed messages, or finished ones with since or until"`
+	State queue.State `json:"state" enum:"StateFilter" doc:"pending, live and finished select several states; default: live and failed messages, or finished ones with since or until"`
 	After string      `json:"after" doc:"the previous page's next"`
 	limitIn
 }
@@ -67,6 +69,7 @@ type pageLine struct {
 	Next      string       `json:"next" doc:"pass as after to continue, even if this page is short or empty; empty on the last page"`
 	Scanned   int          `json:"scanned" doc:"the number of messages examined"`
 	Confirmed bool         `json:"confirmed" doc:"as in /v1/status"`
+	Hint      string       `json:"hint,omitempty" doc:"set if there are no finished messages and the queue has no retention; it has the remedy"`
 }
 
 func messages(ctx context.Context, s *Server, in messagesIn) (pageLine, error) {
@@ -75,7 +78,7 @@ func messages(ctx context.Context, s *Server, in messagesIn) (pageLine, error) {
 		return pageLine{}, err
 	}
 	p, err := ops.Search(ctx, s.Reader, in.filter(in.State), in.After, limit, maxScan)
-	return pageLine{convert(p.Entries, listedOf), p.Next, p.Scanned, p.Confirmed}, err
+	return pageLine{convert(p.Entries, listedOf), p.Next, p.Scanned, p.Confirmed, p.Hint}, err
 }
 
 type findIn struct {
@@ -97,27 +100,27 @@ func find(ctx context.Context, s *Server, in findIn) (findOut, error) {
 	return findOut{convert(found, wire.OutcomeOf), st.Confirmed}, err
 }
 
-type groupsIn struct {
+type failuresIn struct {
 	filterIn
 	limitIn
 }
 
-type groupsOut struct {
-	Groups      []wire.Group `json:"groups" doc:"largest first"`
-	Total       int          `json:"total" doc:"the number of messages, including those in groups beyond the limit"`
-	TotalGroups int          `json:"total_groups"`
-	Confirmed   bool         `json:"confirmed" doc:"as in /v1/status"`
+type failuresOut struct {
+	Patterns      []wire.ErrorPattern `json:"patterns" doc:"most frequent first"`
+	Total         int                 `json:"total" doc:"the number of messages, including those with patterns beyond the limit"`
+	TotalPatterns int                 `json:"total_patterns"`
+	Confirmed     bool                `json:"confirmed" doc:"as in /v1/status"`
 }
 
-func failedGroups(ctx context.Context, s *Server, in groupsIn) (groupsOut, error) {
+func failures(ctx context.Context, s *Server, in failuresIn) (failuresOut, error) {
 	limit, err := in.limit()
 	if err != nil {
-		return groupsOut{}, err
+		return failuresOut{}, err
 	}
-	groups, confirmed, err := ops.FailureGroups(ctx, s.Reader, in.filter(queue.Failed))
+	patterns, confirmed, err := ops.ErrorPatterns(ctx, s.Reader, in.filter(queue.Failed))
 	total := 0
-	for _, g := range groups {
-		total += g.Count
+	for _, p := range patterns {
+		total += p.Count
 	}
-	return groupsOut{convert(groups[:min(limit, len(groups))], wire.GroupOf), total, len(groups), confirmed}, err
+	return failuresOut{convert(patterns[:min(limit, len(patterns))], wire.ErrorPatternOf), total, len(patterns), confirmed}, err
 }

@@ -49,7 +49,7 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 		l := queueLine{Queue: wire.QueueOf(st.Queues[name], st.Confirmed)}
 		if in.Oldest && l.Unacked > 0 && listed < maxOldest {
 			listed++
-			p, err := s.Reader.List(ctx, name, queue.ListOptions{Limit: 1})
+			p, err := s.Reader.List(ctx, name, queue.ListOptions{State: queue.Live, Limit: 1})
 			if err != nil {
 				return out, err
 			}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"testing"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/web"
 )
@@ -73,7 +72,7 @@ func testIncident(p *page) {
 	p.visit("failures?q=deadline")
 	p.click("td button", "Purge")
 	p.click("dialog [type=submit]", p.number(scale))
-	p.see(".groups .empty")
+	p.see(".patterns .empty")
 	p.wantFailed("webhooks", 0)
 	p.wantFailed("thumbnails", scale/2)
 }
@@ -87,7 +86,7 @@ func testPartialBulk(p *page) {
 	p.click("th input", "")
 	p.click("button", "Purge 25")
 	p.see("dialog h2", "25")
-	check(byname.Reprocess(ctx, p.store, "job-00015", queue.ReprocessOptions{}))
+	check(p.store.Reprocess(ctx, queue.Ref{Queue: "jobs", ID: "job-00015"}))
 
 	p.intercept("/v1/purge-selection", dropConnection)
 	p.click("dialog [type=submit]", "")

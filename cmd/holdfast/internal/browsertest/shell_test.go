@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"sync"
 
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 )
 
@@ -34,7 +33,7 @@ func testKeyboard(p *page) {
 	p.see("a:focus", "job-00002")
 
 	// When a refresh removes the focused row, the next one takes over.
-	check(byname.Purge(ctx, p.store, "job-00002", queue.PurgeOptions{}))
+	check(p.store.Purge(ctx, queue.Ref{Queue: "jobs", ID: "job-00002"}))
 	p.see("a:focus", "job-00001")
 	p.see("tr:has(:checked)", "job-00003")
 

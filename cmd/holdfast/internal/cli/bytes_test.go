@@ -63,8 +63,8 @@ func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
 			load := s.Run("load", "chat", "m", "--payload")
 			same("load", load.Out)
 			s.Must("fail", strings.TrimSuffix(load.Err, "\n"), "--error", "T01")
-			same("failed", s.Must("failed", "show", "m", "--payload"))
-			row("failed", s.Must("failed", "show", "m", "--json"))
+			same("failed", s.Must("show", "m", "--payload"))
+			row("failed", s.Must("show", "m", "--json"))
 
 			s.Must("reprocess", "m")
 			same("reprocessed", s.Must("show", "chat", "m", "--payload"))
@@ -73,7 +73,7 @@ func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
 				same("claim after requeue", claim.Out)
 				s.Must("retry", "--delay=0s", strings.TrimSuffix(claim.Err, "\n"), "--max-failures", cap)
 			}
-			same("failed at the cap", s.Must("failed", "show", "m", "--payload"))
+			same("failed at the cap", s.Must("show", "m", "--payload"))
 			s.Must("reprocess", "--all")
 			claim = s.Run("claim", "chat", "--payload", "--lease", "none")
 			s.Must("reap", "--receipt", strings.TrimSuffix(claim.Err, "\n"))
@@ -124,7 +124,7 @@ func TestTextOutputEscapesControlCharacters(t *testing.T) {
 	s.Must("enqueue", "chat", "\"\u009b2J\"", "--id", "m")
 	claim := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json"))
 	s.Must("fail", claim.Receipt, "--error", "\x1b[2J\ngone")
-	for _, out := range []string{s.Must("failed", "ls"), s.Must("failed", "show", "m")} {
+	for _, out := range []string{s.Must("ls", "--state", "failed"), s.Must("show", "m")} {
 		if strings.ContainsAny(out, "\x1b\u009b") {
 			t.Errorf("%q carries a control sequence", out)
 		}

@@ -41,7 +41,7 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		inspect.LsCommand, inspect.ShowCommand, inspect.PeekCommand, inspect.GroupsCommand,
 		inspect.OutcomeCommand, inspect.ChildrenCommand)
 	group("Handle failures",
-		deadletter.FailedCommand, deadletter.ReprocessCommand)
+		deadletter.FailuresCommand, deadletter.ReprocessCommand, deadletter.PurgeCommand)
 	group("Process messages by hand",
 		consume.ClaimCommand, consume.LoadCommand, consume.AckCommand, consume.RetryCommand,
 		consume.ReleaseCommand, consume.FailCommand, consume.ExtendCommand, consume.CheckpointCommand,
@@ -71,7 +71,7 @@ var synonyms = map[string][]string{
 	"set":       {"limit", "configure", "config"},
 	"show":      {"history", "attempts"},
 	"serve":     {"dashboard", "ui", "web"},
-	"failed":    {"purge", "dlq"},
+	"failures":  {"failed", "dlq"},
 	"reprocess": {"requeue", "replay", "redrive"},
 	"periodic":  {"cron", "schedule"},
 	"collect":   {"gc"},

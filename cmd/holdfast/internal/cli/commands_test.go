@@ -98,28 +98,28 @@ func TestFailedMessages(t *testing.T) {
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Code != clierr.ExitRefused || l.Code != "failed_exists" || l.Name != "m" {
 		t.Errorf("exit %d, %s", got.Code, got.Err)
 	}
-	held := clitest.Decode[display.EntryLine](t, s.Must("ls", "chat", "--json"))
+	held := clitest.Decode[display.EntryLine](t, s.Must("ls", "chat", "--state", "live", "--json"))
 	s.Must("fail", held.Receipt, "--error", "again", "--as", "m-2")
 	s.Refused(clierr.ExitUsage, "usage", "fail", held.Receipt)
 
-	rows := clitest.Lines(s.Must("failed", "ls", "--json"))
+	rows := clitest.Lines(s.Must("ls", "--state", "failed", "--json"))
 	if len(rows) != 2 {
-		t.Fatalf("failed ls: %q", rows)
+		t.Fatalf("ls --state failed: %q", rows)
 	}
 	if e := clitest.Decode[display.EntryLine](t, rows[1]); e.FailedName != "m" || e.Error != "no such chat" || e.Queue != "chat" || !e.Confirmed || e.FailedAt == nil {
-		t.Errorf("failed ls: %+v", e)
+		t.Errorf("ls --state failed: %+v", e)
 	}
-	if got := s.Must("failed", "ls", "other", "--json"); got != "" {
-		t.Errorf("failed ls of another queue: %q", got)
+	if got := s.Must("ls", "--state", "failed", "other", "--json"); got != "" {
+		t.Errorf("ls --state failed of another queue: %q", got)
 	}
-	if got := s.Must("failed", "show", "m-2"); !strings.Contains(got, "again") {
-		t.Errorf("failed show: %q", got)
+	if got := s.Must("show", "m-2"); !strings.Contains(got, "again") {
+		t.Errorf("show: %q", got)
 	}
-	purge := s.Run("failed", "purge", "nobody", "m", "-2", "--json")
+	purge := s.Run("purge", "nobody", "m", "-2", "--json")
 	if purge.Code != clierr.ExitUsage { // -2 reads as a flag
 		t.Errorf("purge: %+v", purge)
 	}
-	purge = s.Run("failed", "purge", "--json", "--", "nobody", "m", "-2")
+	purge = s.Run("purge", "--json", "--", "nobody", "m", "-2")
 	if purge.Code != clierr.ExitNothing || len(clitest.Lines(purge.Out)) != 1 || len(clitest.Lines(purge.Err)) != 2 { // -2 is not m-2
 		t.Errorf("purge: exit %d, %q, %q", purge.Code, purge.Out, purge.Err)
 	}

@@ -44,8 +44,8 @@ type operandSpec struct {
 var operandSpecs = map[string]operandSpec{
 	"enqueue": {sources: []nameSource{queueNames}}, "claim": {sources: []nameSource{queueNames}}, "peek": {sources: []nameSource{queueNames}},
 	"ls": {sources: []nameSource{queueNames}}, "clear": {sources: []nameSource{queueNames}}, "cursor": {sources: []nameSource{queueNames}},
-	"delete-queue": {sources: []nameSource{queueNames}}, "work": {sources: []nameSource{queueNames}}, "failed ls": {sources: []nameSource{queueNames}},
-	"show": {sources: []nameSource{queueNames, liveIDs}}, "load": {sources: []nameSource{queueNames, liveIDs}},
+	"delete-queue": {sources: []nameSource{queueNames}}, "work": {sources: []nameSource{queueNames}},
+	"show": {sources: []nameSource{queueNames, idsIn("")}}, "load": {sources: []nameSource{queueNames, liveIDs}},
 	"outcome": {sources: []nameSource{queueNames, liveIDs}}, "children": {sources: []nameSource{queueNames, liveIDs}},
 	"forget": {sources: []nameSource{queueNames}},
 	"cancel": {[]nameSource{queueNames, liveIDs}, true}, "run-now": {[]nameSource{queueNames, liveIDs}, true},
@@ -53,9 +53,9 @@ var operandSpecs = map[string]operandSpec{
 	"periodic set": {sources: []nameSource{queueNames}}, "periodic delete": {sources: []nameSource{queueNames}}, "periodic ls": {[]nameSource{queueNames}, true},
 	"pause": {[]nameSource{queueNames}, true}, "resume": {[]nameSource{queueNames}, true}, "wait": {[]nameSource{queueNames}, true},
 	"status": {[]nameSource{queueNames}, true}, "health": {[]nameSource{queueNames}, true}, "reap": {[]nameSource{queueNames}, true},
-	"failed groups": {sources: []nameSource{queueNames}},
-	"groups":        {sources: []nameSource{queueNames}},
-	"failed show":   {sources: []nameSource{failedNames}}, "failed purge": {[]nameSource{failedNames}, true}, "reprocess": {[]nameSource{failedNames}, true},
+	"failures": {sources: []nameSource{queueNames}},
+	"groups":   {sources: []nameSource{queueNames}},
+	"purge":    {[]nameSource{failedNames}, true}, "reprocess": {[]nameSource{failedNames}, true},
 }
 
 // flagNames lists flags that are completed from the store. flagValues lists
@@ -63,7 +63,7 @@ var operandSpecs = map[string]operandSpec{
 var (
 	flagNames  = map[string]nameSource{"queue": queueNames, "namespace": namespaces}
 	flagValues = map[string][]string{
-		"state":         {"pending", "ready", "scheduled", "blocked", "processing", "finished", "completed", "failed", "cancelled", "expired"},
+		"state":         {"live", "pending", "ready", "scheduled", "blocked", "processing", "finished", "completed", "failed", "cancelled", "expired"},
 		"on-dead-owner": {"stop", "recover"},
 		"if-exists":     {"refuse", "keep", "replace"},
 	}
@@ -150,18 +150,25 @@ func namespaces(ctx context.Context, s session.Store, _ completionInput) ([]stri
 	return names, err
 }
 
-func liveIDs(ctx context.Context, s session.Store, t completionInput) ([]string, error) {
-	if rules.CheckQueue(t.args[0]) != nil {
-		return nil, nil
+var liveIDs = idsIn(queue.Live)
+
+// idsIn completes the IDs of the messages that a ListOptions.State selects.
+func idsIn(state queue.State) nameSource {
+	return func(ctx context.Context, s session.Store, t completionInput) ([]string, error) {
+		if rules.CheckQueue(t.args[0]) != nil {
+			return nil, nil
+		}
+		return namesWithPrefix(t.word, func(e queue.Entry) string { return e.ID }, func(o queue.ListOptions) (queue.Page, error) {
+			o.State = state
+			return s.List(ctx, t.args[0], o)
+		})
 	}
-	return namesWithPrefix(t.word, func(e queue.Entry) string { return e.ID }, func(o queue.ListOptions) (queue.Page, error) {
-		return s.List(ctx, t.args[0], o)
-	})
 }
 
 func failedNames(ctx context.Context, s session.Store, t completionInput) ([]string, error) {
 	return namesWithPrefix(t.word, func(e queue.Entry) string { return e.FailedName }, func(o queue.ListOptions) (queue.Page, error) {
-		return s.ListFailed(ctx, queue.FailedFilter{Namespace: t.namespace}, o)
+		o.Namespace = &t.namespace
+		return s.List(ctx, "", o)
 	})
 }
 

@@ -60,7 +60,7 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%s needs a summary, a description and valid examples: %v", c.CommandPath(), err)
 		}
 	}
-	for _, bad := range []string{"nosuch", "failed nosuch", "ls q --nosuch", "show q", "work q --attempt-timeout soon -- true"} {
+	for _, bad := range []string{"nosuch", "periodic nosuch", "ls q --nosuch", "show q a b", "work q --attempt-timeout soon -- true"} {
 		if checkExamples("  holdfast "+bad) == nil {
 			t.Errorf("%q was accepted", bad)
 		}

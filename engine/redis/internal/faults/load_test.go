@@ -111,7 +111,7 @@ func (l *load) finish() map[string][]string {
 	must(t, l.store.Verify(ctx))
 	for _, name := range []string{"work", "backlog", "late"} {
 		redistest.Await(t, name+" to drain", func() bool {
-			page, err := l.store.List(ctx, name, queue.ListOptions{})
+			page, err := l.store.List(ctx, name, queue.ListOptions{State: queue.Live})
 			must(t, err)
 			var loads, acks []queue.Change
 			for _, e := range page.Entries {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/simfs"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -66,9 +65,9 @@ func withAutoRecover(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 func withDamage(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
 	put := func(id string) queue.Entry {
 		storetest.Must(t, storetest.Second(s.Enqueue(t.Context(), "mail", storetest.Small(id))))
-		shown, err := s.Show(t.Context(), "mail", id)
+		shown, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: id})
 		storetest.Must(t, err)
-		return shown[0]
+		return shown
 	}
 	lost := put("lost")
 	put("whole")
@@ -136,7 +135,7 @@ var storeScenarios = []Scenario{
 	}},
 	{Name: "purge", Setup: withFailed, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return byname.Purge(ctx, s, "a", queue.PurgeOptions{})
+			return s.Purge(ctx, queue.Ref{Queue: "mail", ID: "a"})
 		},
 	}},
 	{Name: "set", Setup: storetest.WithThree, Steps: []Step{

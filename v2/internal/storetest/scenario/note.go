@@ -63,7 +63,7 @@ var noteScenarios = []Scenario{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
 			return storetest.Second(s.Fail(ctx, r["a"], queue.FailOptions{Error: "no"}))
 		},
-		changeStep(queue.ReprocessChange{FailedName: "a"}),
+		changeStep(queue.ReprocessChange{Ref: queue.Ref{Queue: "mail", ID: "a"}}),
 	}},
 	{Name: "cancel-running", Setup: storetest.WithFlow, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/simfs"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
@@ -92,19 +91,19 @@ var returnScenarios = []Scenario{
 	}},
 	{Name: "extend-reaped", Setup: withReaped, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			shown, err := s.Show(ctx, "mail", "b")
+			shown, err := s.Show(ctx, queue.Ref{Queue: "mail", ID: "b"})
 			if err != nil {
 				return err
 			}
 			_, err = s.Extend(ctx, queue.Receipt{
-				Store: s.ID(), Queue: "mail", ID: "b", Generation: shown[0].Generation, Attempt: shown[0].Attempts,
+				Store: s.ID(), Queue: "mail", ID: "b", Generation: shown.Generation, Attempt: shown.Attempts,
 			}, time.Hour)
 			return err
 		},
 	}},
 	{Name: "reprocess", Setup: withFailed, Steps: []Step{
 		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
-			return byname.Reprocess(ctx, s, "a", queue.ReprocessOptions{})
+			return s.Reprocess(ctx, queue.Ref{Queue: "mail", ID: "a"})
 		},
 	}},
 	{Name: "pause", Setup: storetest.WithThree, Steps: []Step{

@@ -163,7 +163,7 @@ func (e stepError) DedupKey() string {
 
 // Load adds the receipts of all processing messages.
 func (r Receipts) Load(s *holdfast.Store) bool {
-	page, err := s.List(context.Background(), "mail", queue.ListOptions{})
+	page, err := s.List(context.Background(), "mail", queue.ListOptions{State: queue.Live})
 	for _, e := range page.Entries {
 		if e.State == queue.Processing {
 			r[e.ID] = e.Receipt

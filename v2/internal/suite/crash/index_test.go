@@ -45,7 +45,7 @@ func TestCrashDuringRemoval(t *testing.T) {
 		mustDo(t, err)
 		defer s.Close()
 		mustDo(t, second(s.Recover(ctx)))
-		page, err := s.List(ctx, "mail", queue.ListOptions{Limit: n})
+		page, err := s.List(ctx, "mail", queue.ListOptions{State: queue.Live, Limit: n})
 		mustDo(t, err)
 		left := len(page.Entries)
 		if !slices.ContainsFunc(storetest.Allowed(j, 1), func(steps int) bool { return left == n-steps*n }) {

@@ -65,19 +65,19 @@ func setupBackupSource(t testing.TB, d *simfs.Disk) {
 // describeRestored lists a store's messages without their random tokens.
 func describeRestored(s *holdfast.Store) (string, error) {
 	ctx := context.Background()
-	page, err := s.List(ctx, "mail", queue.ListOptions{})
+	page, err := s.List(ctx, "mail", queue.ListOptions{State: queue.Live})
 	if err != nil {
 		return "", err
 	}
 	var b strings.Builder
 	for _, e := range page.Entries {
-		shown, err := s.Show(ctx, "mail", e.ID)
+		shown, err := s.Show(ctx, e.Ref())
 		if err != nil {
 			return "", err
 		}
-		fmt.Fprintf(&b, "%s %s %d %q\n", e.ID, e.State, e.Attempts, shown[0].Payload)
+		fmt.Fprintf(&b, "%s %s %d %q\n", e.ID, e.State, e.Attempts, shown.Payload)
 	}
-	page, err = s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})
+	page, err = s.List(ctx, "", queue.ListOptions{Namespace: new("")})
 	for _, e := range page.Entries {
 		fmt.Fprintf(&b, "failed %s of %d attempts\n", e.FailedName, e.Attempts)
 	}

@@ -223,7 +223,7 @@ func TestSyncErrorThenKill(t *testing.T) {
 		if yes, err := s.Resolve(ctx, u); !yes || err != nil {
 			t.Errorf("%s: resolve: %t %v", consent, yes, err)
 		}
-		if _, err := s.Show(ctx, "mail", "a"); err != nil {
+		if _, err := s.Show(ctx, queue.Ref{Queue: "mail", ID: "a"}); err != nil {
 			t.Errorf("%s: the message is missing: %v", consent, err)
 		}
 		never := *u

@@ -41,18 +41,10 @@ func (s *salvaged) add(e queue.Entry) {
 
 func (s *salvaged) read(lostFile string) {
 	s.entries = map[string]queue.Entry{}
-	all := queue.ListOptions{Limit: 10_000}
-	for _, q := range s.Queues {
-		for _, listed := range must(s.store.List(ctx, q.Name, all)).Entries {
-			for _, e := range must(s.store.Show(ctx, q.Name, listed.ID)) {
-				if e.Ref() == listed.Ref() { // an ID can have two generations
-					s.add(e)
-				}
-			}
+	for _, state := range []queue.State{queue.Live, queue.Failed} {
+		for _, e := range must(s.store.List(ctx, "", queue.ListOptions{State: state, Limit: 10_000})).Entries {
+			s.add(must(s.store.Show(ctx, e.Ref())))
 		}
-	}
-	for _, e := range must(s.store.ListFailed(ctx, queue.FailedFilter{AllNamespaces: true}, all)).Entries {
-		s.add(must(s.store.LookupFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})))
 	}
 	var lost strings.Builder
 	for text := range bytes.Lines(must(os.ReadFile(lostFile))) {
@@ -179,7 +171,7 @@ func (l *ledger) drain(s *salvaged) error {
 	var changes []queue.Change
 	for _, e := range s.all {
 		if e.State == queue.Failed && !e.Doubtful {
-			_, _ = s.store.Update(ctx, queue.ReprocessChange{FailedName: e.FailedName, Options: queue.ReprocessOptions{Namespace: e.Namespace}})
+			_, _ = s.store.Update(ctx, queue.ReprocessChange{Ref: e.Ref()})
 		}
 	}
 	for _, q := range s.Queues {

@@ -93,7 +93,7 @@ func TestFlippedBitInTheState(t *testing.T) {
 			t.Errorf("after %s: %+v", text, r)
 		}
 		for _, m := range storetest.Smalls(3) {
-			if _, err := to.ShowFailed(ctx, queue.Ref{Queue: "q", ID: m.ID}); err != nil {
+			if _, err := to.Show(ctx, queue.Ref{Queue: "q", ID: m.ID}); err != nil {
 				t.Errorf("after %s: %v", text, err)
 			}
 		}

@@ -125,7 +125,7 @@ func (w *workload) run(steps int) {
 				w.cancel(j)
 			}
 		case n < 19:
-			if failed := must(w.store.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})).Entries; len(failed) > 0 {
+			if failed := must(w.store.List(ctx, "", queue.ListOptions{Namespace: new("")})).Entries; len(failed) > 0 {
 				_ = w.store.Reprocess(ctx, pick(w.Rand, failed).Ref())
 			}
 		default:

@@ -14,7 +14,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -42,7 +41,7 @@ var fullDiskCalls = map[string]func(t *testing.T, f *storetest.FullStore) error{
 		return err
 	},
 	"purge": func(t *testing.T, f *storetest.FullStore) error {
-		return byname.Purge(t.Context(), f, "bad", queue.PurgeOptions{})
+		return f.Purge(t.Context(), queue.Ref{Queue: "mail", ID: "bad"})
 	},
 }
 

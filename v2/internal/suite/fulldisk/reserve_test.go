@@ -142,7 +142,7 @@ func TestSmallCallsBatchedWithOversizedOne(t *testing.T) {
 				t.Errorf("the oversized call returned %v, want ErrFull", errs[0])
 			}
 			mustDo(t, errs[1:]...)
-			mustDo(t, second(s.Show(ctx, "mail", "new")), second(s.Show(ctx, "mail", "follow-up")))
+			mustDo(t, second(s.Show(ctx, queue.Ref{Queue: "mail", ID: "new"})), second(s.Show(ctx, queue.Ref{Queue: "mail", ID: "follow-up"})))
 		})
 	}
 }

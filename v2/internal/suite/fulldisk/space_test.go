@@ -21,7 +21,6 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -136,10 +135,10 @@ func withSparseObject(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
 // but not their locations.
 func sparseEntries(s *holdfast.Store) (string, error) {
 	ctx := context.Background()
-	processing, err1 := s.Show(ctx, "mail", "m000")
-	failed, err2 := s.LookupFailed(ctx, "m001", queue.FailedFilter{})
-	pending, err3 := s.Show(ctx, "mail", "m002")
-	retained, err4 := s.ShowFinished(ctx, queue.Ref{Queue: "mail", ID: "m003"})
+	processing, err1 := s.Show(ctx, queue.Ref{Queue: "mail", ID: "m000"})
+	failed, err2 := s.Show(ctx, queue.Ref{Queue: "mail", ID: "m001"})
+	pending, err3 := s.Show(ctx, queue.Ref{Queue: "mail", ID: "m002"})
+	retained, err4 := s.Show(ctx, queue.Ref{Queue: "mail", ID: "m003"})
 	text := storetest.JSONOf([]any{processing, failed, pending, retained})
 	return regexp.MustCompile(`"Location":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3, err4)
 }
@@ -208,7 +207,7 @@ func TestRepackRaces(t *testing.T) {
 		"ack":  func(s *holdfast.Store, r queue.Receipt) error { return s.Ack(ctx, r) },
 		"fail": func(s *holdfast.Store, r queue.Receipt) error { return second(s.Fail(ctx, r, queue.FailOptions{})) },
 		"reprocess": func(s *holdfast.Store, _ queue.Receipt) error {
-			return byname.Reprocess(ctx, s, "m001", queue.ReprocessOptions{})
+			return s.Reprocess(ctx, queue.Ref{Queue: "mail", ID: "m001"})
 		},
 		"migrate": func(s *holdfast.Store, r queue.Receipt) error { return s.Migrate(ctx, r, storetest.MigrateTo(`"new"`)) },
 		"collect": func(s *holdfast.Store, _ queue.Receipt) error {
@@ -225,13 +224,13 @@ func TestRepackRaces(t *testing.T) {
 			for at, step := 1, 1; at <= step; at++ {
 				d, s, _ := storetest.SimFixture(t, withSparseObject, index.TinyConfig)
 				other := storetest.OpenSecond(t, d)
-				shown, err := s.Show(ctx, "mail", "m000")
+				shown, err := s.Show(ctx, queue.Ref{Queue: "mail", ID: "m000"})
 				mustDo(t, err)
 				var want string
 				step = 0
 				mustDo(t, second(filestore.Of(s).Collect(ctx, filestore.CollectOptions{Progress: func(filestore.CollectReport) {
 					if step++; step == at {
-						mustDo(t, act(other, shown[0].Receipt))
+						mustDo(t, act(other, shown.Receipt))
 						want = storetest.MustDump(t, other)
 					}
 				}})))

@@ -56,7 +56,8 @@ func TestStores(t *testing.T) {
 				s := e.open(t, dir, c)
 				verify(t, s)
 				wantText(t, contentOf(t, s), filepath.Join(dir, e.name+".want"))
-				must(s.Extend(t.Context(), must(s.Show(t.Context(), "mail", "running"))[0].Receipt, time.Hour))
+				running := must(s.List(t.Context(), "mail", queue.ListOptions{State: queue.Processing, ID: "running"})).Entries[0]
+				must(s.Extend(t.Context(), running.Receipt, time.Hour))
 				keepWorking(t, s, c)
 			})
 		}
@@ -139,7 +140,7 @@ func TestWriteRelease(t *testing.T) {
 // backupOf returns a backup in which the message damaged/skipped is skipped.
 func backupOf(t *testing.T, s *holdfast.Store) string {
 	ctx := t.Context()
-	object := must(s.Show(ctx, "damaged", "skipped"))[0].Location
+	object := must(s.Show(ctx, queue.Ref{Queue: "damaged", ID: "skipped"})).Location
 	path := filepath.Join(s.Dir(), disk.NamespaceDir, disk.ObjectsDir, object)
 	check(os.Rename(path, path+".away"))
 	defer func() { check(os.Rename(path+".away", path)) }()

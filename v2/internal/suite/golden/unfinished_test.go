@@ -95,7 +95,7 @@ func TestReapFinishesUnfinishedWork(t *testing.T) {
 				if _, err := core.TransferOf(s).Export(ctx, "", 1000); !errors.Is(err, queue.ErrNeedsOperator) {
 					t.Errorf("export during a removal: got %v", err)
 				}
-				must(s.Show(ctx, "children", "second"))
+				must(s.Show(ctx, queue.Ref{Queue: "children", ID: "second"}))
 
 				must(s.Reap(ctx, queue.ReapOptions{}))
 				for _, r := range export(t, s) {
@@ -105,13 +105,13 @@ func TestReapFinishesUnfinishedWork(t *testing.T) {
 				}
 				wantWork(t, s, "children")
 				wantWork(t, s, "clearing")
-				must(s.ShowFailed(ctx, queue.Ref{Queue: "parents", ID: "waiting"}))
+				must(s.Show(ctx, queue.Ref{Queue: "parents", ID: "waiting"}))
 				for _, id := range []string{"a-older", "b-older"} {
 					check(s.Reprocess(ctx, queue.Ref{Queue: "abandoning", ID: id}))
 				}
 				wantWork(t, s, "abandoning", "a-older", "b-older")
-				_, err := s.ShowFailed(ctx, queue.Ref{Queue: "abandoning", ID: "c-imported"})
-				if e.name == "file" && !errors.Is(err, queue.ErrNotFailed) {
+				_, err := s.Show(ctx, queue.Ref{Queue: "abandoning", ID: "c-imported"})
+				if e.name == "file" && !errors.Is(err, queue.ErrNotFound) {
 					t.Errorf("a message of the abandoned import: got %v", err)
 				}
 				verify(t, s)

@@ -39,7 +39,7 @@ func TestOnlyAWriteUpgrades(t *testing.T) {
 				reader := openWith(t, url, c, sqlite.Options{NoUpgrade: true})
 				verify(t, reader)
 				contentOf(t, reader)
-				defer func() { must(reader.Show(ctx, "new", "a")) }() // it follows the upgrade
+				defer func() { must(reader.Show(ctx, queue.Ref{Queue: "new", ID: "a"})) }() // it follows the upgrade
 				wantVersion("reading", saved)
 
 				s := open(t, url, c)
@@ -63,5 +63,5 @@ func salvageAll(t *testing.T, url string) {
 	if len(damage) != 0 || report.Doubtful != 0 || report.Lost.Messages != 0 {
 		t.Errorf("the salvage reported %+v", report)
 	}
-	must(to.Show(t.Context(), "mail", "running"))
+	must(to.Show(t.Context(), queue.Ref{Queue: "mail", ID: "running"}))
 }

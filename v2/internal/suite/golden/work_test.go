@@ -19,7 +19,7 @@ func keepWorking(t *testing.T, s queue.Store, c *testClock) {
 			t.Errorf("unique key %s: got %v", key, err)
 		}
 	}
-	if _, err := s.Update(ctx, queue.ReprocessChange{FailedName: must(s.ShowFailed(ctx, queue.Ref{Queue: "rare", ID: "doubtful"})).FailedName}); !errors.Is(err, queue.ErrDoubtful) {
+	if _, err := s.Update(ctx, queue.ReprocessChange{Ref: queue.Ref{Queue: "rare", ID: "doubtful"}}); !errors.Is(err, queue.ErrDoubtful) {
 		t.Errorf("reprocessing a doubtful message: got %v", err)
 	}
 	wantWork(t, s, "paused")

@@ -102,7 +102,7 @@ var descriptorCalls = []descriptorCall{
 		return second(filestore.Of(s).Inspect(ctx, filestore.InspectOptions{Orphans: true}))
 	}},
 	{"show", 2, func(ctx context.Context, _ string, s *holdfast.Store, _ queue.Receipt) error {
-		return second(s.Show(ctx, "mail", "b"))
+		return second(s.Show(ctx, queue.Ref{Queue: "mail", ID: "b"}))
 	}},
 	{"recover", 2, func(ctx context.Context, dir string, s *holdfast.Store, _ queue.Receipt) error {
 		return second(s.Recover(ctx))

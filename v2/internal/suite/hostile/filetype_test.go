@@ -45,14 +45,14 @@ func newFileTypeStore(t *testing.T) fileTypeStore {
 	mustClaim(t, s, "mail", queue.ClaimOptions{Lease: time.Hour})
 	mustEnqueue(t, s, "mail", small("a"))
 	mustEnqueue(t, s, "mail", small("b"))
-	shown, err := s.Show(t.Context(), "mail", "a")
+	shown, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: "a"})
 	mustDo(t, err, s.Close())
 	set.CloseAll()
 	holders, err := os.ReadDir(filepath.Join(dir, disk.NamespaceDir, disk.HoldersDir))
 	if err != nil || len(holders) != 1 {
 		t.Fatal(holders, err)
 	}
-	return fileTypeStore{dir, shown[0].Location, holders[0].Name()}
+	return fileTypeStore{dir, shown.Location, holders[0].Name()}
 }
 
 // replacedPaths lists the results of replacing each path with another file type.
@@ -120,8 +120,8 @@ var fileTypeCalls = []struct {
 		return second(filestore.Of(reader).Inspect(ctx, filestore.InspectOptions{Orphans: true}))
 	}},
 	{"show", func(ctx context.Context, _ string, _, reader *holdfast.Store) error {
-		shown, err := reader.Show(ctx, "mail", "a")
-		if err == nil && strings.Contains(shown[0].Error, "damaged") {
+		shown, err := reader.Show(ctx, queue.Ref{Queue: "mail", ID: "a"})
+		if err == nil && strings.Contains(shown.Error, "damaged") {
 			err = errDamaged
 		}
 		return err

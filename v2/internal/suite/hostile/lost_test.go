@@ -14,7 +14,6 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/enginetest/byname"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -79,12 +78,12 @@ func TestLostFiles(t *testing.T) {
 					if len(claimed.Damaged) != 1 || claimed.Damaged[0].ID != "a" || len(claimed.Deliveries) != 1 || claimed.Deliveries[0].Receipt.ID != "b" {
 						t.Fatalf("claimed %+v, want b, and a damaged", claimed)
 					}
-					failed, err := s.LookupFailed(t.Context(), "a", queue.FailedFilter{})
+					failed, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: "a"})
 					if err != nil || !strings.Contains(failed.Error, "damaged") {
 						t.Fatalf("failed message: %+v, %v", failed, err)
 					}
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))
-					mustDo(t, byname.Reprocess(t.Context(), s, "a", queue.ReprocessOptions{}))
+					mustDo(t, s.Reprocess(t.Context(), queue.Ref{Queue: "mail", ID: "a"}))
 					again := mustClaim(t, s, "mail", queue.ClaimOptions{})
 					if len(again) != 1 || !bytes.Equal(again[0].Payload, small("a").Payload) {
 						t.Fatalf("restored and reprocessed: %+v", again)
@@ -165,9 +164,9 @@ func TestReusedInodes(t *testing.T) {
 	again(storetest.InSim(disk.StateFile), old)
 	storetest.WantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), queue.ErrReplaced, disk.StateFile)
 	again(storetest.InSim(disk.StateFile), state)
-	shown, err := s.Show(t.Context(), "mail", "c")
+	shown, err := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: "c"})
 	mustDo(t, err)
-	again(storetest.InSim(disk.ObjectsDir, shown[0].Location, disk.PayloadFile), bytes.ToUpper(small("c").Payload))
+	again(storetest.InSim(disk.ObjectsDir, shown.Location, disk.PayloadFile), bytes.ToUpper(small("c").Payload))
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 9})
 	if err != nil || len(c.Deliveries) != 2 || len(c.Damaged) != 1 || c.Damaged[0].ID != "c" {
 		t.Errorf("claimed %+v, %v; want a and b, and c damaged", c, err)

@@ -337,7 +337,7 @@ func (c *chaos) end(ctx context.Context, ids []string) {
 		t.Errorf("of %d messages: %+v", chaosMessages, n)
 	}
 	failed := map[string]bool{}
-	page, err := c.s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: 1000})
+	page, err := c.s.List(ctx, "", queue.ListOptions{Namespace: new(""), Limit: 1000})
 	mustDo(t, err)
 	for _, e := range page.Entries {
 		failed[e.ID] = true

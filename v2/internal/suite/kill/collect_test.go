@@ -46,7 +46,7 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 		if testrun.KilledBy(err) == syscall.SIGKILL {
 			recoverAfterKill(t, s, p.Cmd.Process.Pid)
 		}
-		_, shown := s.Show(t.Context(), "mail", id)
+		_, shown := s.Show(t.Context(), queue.Ref{Queue: "mail", ID: id})
 		switch {
 		case shown == nil:
 			stored = append(stored, id)

@@ -208,7 +208,7 @@ func mustBeReadable(t *testing.T, dir string) {
 	if st, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil || len(st.Queues) == 0 {
 		t.Errorf("a read: %+v, %v", st, err)
 	}
-	page, err := s.List(t.Context(), "mail", queue.ListOptions{})
+	page, err := s.List(t.Context(), "mail", queue.ListOptions{State: queue.Live})
 	if err != nil || len(page.Entries) < 3 {
 		t.Errorf("a list: %+v, %v", page, err)
 	}
@@ -219,7 +219,7 @@ func mustBeEmpty(t *testing.T, dir, name string) {
 	s, err := holdfast.OpenReadOnly(t.Context(), dir, nil)
 	mustDo(t, err)
 	defer s.Close()
-	page, err := s.List(t.Context(), name, queue.ListOptions{})
+	page, err := s.List(t.Context(), name, queue.ListOptions{State: queue.Live})
 	if err != nil || len(page.Entries) > 0 {
 		t.Errorf("queue %s: %+v, %v; want it empty", name, page, err)
 	}

@@ -93,8 +93,12 @@ func (l *UnconfirmedStore) List(context.Context, string, queue.ListOptions) (que
 	return queue.Page{}, nil
 }
 
-func (l *UnconfirmedStore) Show(context.Context, string, string) ([]queue.Entry, error) {
-	return []queue.Entry{{Queue: "chat", ID: "m", State: queue.Ready, Payload: []byte("1")}}, nil
+func (l *UnconfirmedStore) Show(context.Context, queue.Ref) (queue.Entry, error) {
+	return queue.Entry{Queue: "chat", ID: "m", State: queue.Ready, Payload: []byte("1")}, nil
+}
+
+func (l *UnconfirmedStore) Outcome(_ context.Context, ref queue.Ref) (queue.Outcome, error) {
+	return queue.Outcome{Ref: ref, State: queue.Ready}, nil
 }
 
 func (l *UnconfirmedStore) Close() error { return nil }

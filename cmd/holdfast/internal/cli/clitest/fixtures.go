@@ -110,11 +110,14 @@ func (s *Runner) Claim(q, id string, flags ...string) ClaimLine {
 // Entry returns the only live message of a queue.
 func (s *Runner) Entry(q string) display.EntryLine {
 	s.T.Helper()
-	return Decode[display.EntryLine](s.T, s.Must("ls", q, "--json"))
+	return Decode[display.EntryLine](s.T, s.Must("ls", q, "--state", "live", "--json"))
 }
 
-// Listing returns the output of ls --json.
-func (s *Runner) Listing(q string) string { s.T.Helper(); return s.Must("ls", q, "--json") }
+// Listing returns the live messages of a queue as ls --json prints them.
+func (s *Runner) Listing(q string) string {
+	s.T.Helper()
+	return s.Must("ls", q, "--state", "live", "--json")
+}
 
 // UnsafeIn returns the control characters in text, except for newlines.
 func UnsafeIn(text string) (found []string) {

@@ -40,11 +40,11 @@ func explainIDs(ctx context.Context, sess *session.Session, s session.Store, arg
 // withReceipt suggests the running command with the receipt of ref, if that is
 // processing.
 func withReceipt(ctx context.Context, sess *session.Session, s session.Store, ref queue.Ref, err error) error {
-	entries, showErr := s.Show(ctx, ref.Queue, ref.ID)
-	if showErr != nil || entries[0].State != queue.Processing {
+	page, listErr := s.List(ctx, ref.Queue, queue.ListOptions{State: queue.Processing, ID: ref.ID})
+	if listErr != nil || len(page.Entries) == 0 {
 		return err
 	}
-	receipt := display.ShortReceipt(entries[0].Receipt)
+	receipt := display.ShortReceipt(page.Entries[0].Receipt)
 	if sess.Flags.Changed("receipt") {
 		return clierr.With(err, clierr.Details{Run: sess.Repeat(nil, "receipt", receipt)})
 	}

@@ -41,7 +41,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 			s.Refused(clierr.ExitRefused, "gone", "ack", c.Receipt)
 		}
 	}
-	rows := clitest.Lines(s.Must("failed", "ls", "--json"))
+	rows := clitest.Lines(s.Must("ls", "--state", "failed", "--json"))
 	if len(rows) != 2 {
 		t.Fatalf("failed: %q", rows)
 	}

@@ -206,7 +206,7 @@ func TestImportDuplicateIDHints(t *testing.T) {
 	c := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "mail", "--json"))
 	s.Must("fail", c.Receipt, "--error", "x")
 	args := []string{"import-v1", "--from", from, "--failed", failed, "--queue", "mail", stopped}
-	wantHint(s, "; run: holdfast failed ls --dir "+s.Dir, clierr.ExitRefused, args...)
+	wantHint(s, "; run: holdfast ls --state failed --dir "+s.Dir, clierr.ExitRefused, args...)
 	s.Must("enqueue", "mail", "1", "--id", "a")
 	wantHint(s, "; run: holdfast ls mail --dir "+s.Dir, clierr.ExitRefused, args...)
 }

@@ -85,7 +85,7 @@ func explainTaken(sess *session.Session, err error, f *clierr.Details) error {
 	}
 	if errors.Is(err, queue.ErrFailedExists) {
 		if !errors.Is(err, queue.ErrDuplicate) {
-			f.Run = sess.Suggest("holdfast failed ls {store}")
+			f.Run = sess.Suggest("holdfast ls --state failed {store}")
 		}
 		err = hinted(err, "reprocess or purge those failed messages first, or omit --failed if they came from an "+
 			"earlier import of the same directory")

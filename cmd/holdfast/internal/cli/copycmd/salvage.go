@@ -133,7 +133,7 @@ func (c *command) printSalvage(r transfer.SalvageReport, lost string) {
 		c.Printf("%s\n", strings.Join(notes, "; "))
 	}
 	if r.Doubtful+r.FailedParents > 0 {
-		c.Printf("review the failed messages: %s\n", c.Suggest("holdfast failed ls {store}"))
+		c.Printf("review the failed messages: %s\n", c.Suggest("holdfast ls --state failed {store}"))
 	}
 	if len(r.Damage) > 0 {
 		c.Printf("keep the damaged store until you know that nothing you need is missing\n")

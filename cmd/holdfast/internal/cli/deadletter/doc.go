@@ -1,5 +1,5 @@
 //go:build unix
 
-// Package deadletter implements the commands for failed messages: failed ls,
-// groups, show and purge, and reprocess. Package ops does the work.
+// Package deadletter implements the commands for failed messages: failures,
+// reprocess and purge. Package ops does the work.
 package deadletter

@@ -10,6 +10,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -27,7 +28,7 @@ func (f *filterFlags) splitQueue(ctx context.Context, sess *session.Session, s s
 		return nil, err
 	}
 	_, isQueue := st.Queues[first]
-	_, err = s.LookupFailed(ctx, first, queue.FailedFilter{Namespace: f.namespace})
+	_, err = ops.Named(ctx, s, f.Namespace, first)
 	switch {
 	case err == nil && isQueue:
 		return nil, clierr.Usagef("%s is both a queue and a failed message; name the queue with --queue", first)
@@ -46,24 +47,24 @@ func (f *filterFlags) splitQueue(ctx context.Context, sess *session.Session, s s
 
 // lookUp returns the failed message that an operand names. Without a queue that
 // is a failed name. With one it may also be an ID, in any namespace.
-func (f *filterFlags) lookUp(ctx context.Context, sess *session.Session, s session.Store, how inspect.MatchMode, given string) (e queue.Entry, err error) {
-	show := func(namespace, name string) (err error) {
-		e, err = s.LookupFailed(ctx, name, queue.FailedFilter{Namespace: namespace})
+func (f *filterFlags) lookUp(ctx context.Context, sess *session.Session, s session.Store, given string) (e queue.Entry, err error) {
+	named := func(namespace, name string) (err error) {
+		e, err = ops.Named(ctx, s, namespace, name)
 		return err
 	}
 	if f.queue == "" {
-		err = inspect.WithFailed(ctx, sess, s, how, f.namespace, given, func(name string) error { return show(f.namespace, name) })
+		err = inspect.WithFailed(ctx, sess, s, inspect.ForWrite, f.Namespace, given, func(name string) error { return named(f.Namespace, name) })
 		return e, err
 	}
-	err = inspect.WithID(ctx, sess, s, how, f.queue, given, func(id string) error {
-		if err := show(f.namespace, id); err == nil && e.Queue == f.queue {
+	err = inspect.WithID(ctx, sess, s, inspect.ForWrite, f.queue, given, func(id string) error {
+		if err := named(f.Namespace, id); err == nil && e.Queue == f.queue {
 			return nil
 		} else if err != nil && !errors.Is(err, queue.ErrNotFailed) {
 			return err
 		}
 		found, err := inspect.Find(ctx, s, id, f.queue)
 		failed := slices.DeleteFunc(slices.Clone(found), func(o queue.Outcome) bool {
-			return o.FailedName == "" || sess.Flags.Changed("namespace") && o.Namespace != f.namespace
+			return o.FailedName == "" || sess.Flags.Changed("namespace") && o.Namespace != f.Namespace
 		})
 		switch {
 		case err != nil:
@@ -71,7 +72,7 @@ func (f *filterFlags) lookUp(ctx context.Context, sess *session.Session, s sessi
 		case len(failed) > 1:
 			return clierr.Wrapf(clierr.ErrAmbiguous, "%s %s has failed %d times; give the name and namespace of one failure", f.queue, id, len(failed))
 		case len(failed) == 1:
-			if err := show(failed[0].Namespace, failed[0].FailedName); err != nil || e.Ref() == failed[0].Ref {
+			if err := named(failed[0].Namespace, failed[0].FailedName); err != nil || e.Ref() == failed[0].Ref {
 				return err
 			}
 		case len(found) > 0:
@@ -80,7 +81,7 @@ func (f *filterFlags) lookUp(ctx context.Context, sess *session.Session, s sessi
 		return clierr.Wrapf(queue.ErrNotFound, "%s has no failed message %s", f.queue, id)
 	})
 	if errors.Is(err, queue.ErrNotFound) || errors.Is(err, clierr.ErrAmbiguous) {
-		err = clierr.With(err, clierr.Details{Run: sess.Suggest("holdfast failed ls %s {store}", f.queue)})
+		err = clierr.With(err, clierr.Details{Run: sess.Suggest("holdfast ls %s --state failed {store}", f.queue)})
 	}
 	return e, err
 }

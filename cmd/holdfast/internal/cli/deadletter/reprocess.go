@@ -11,23 +11,22 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
-	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
-const selectionHelp = `Give IDs, a filter such as --match, --error-group or --group, or --all. Without
-a QUEUE, each ID is a NAME from "holdfast failed ls", in the default namespace
-unless you give --namespace. For a generated ID, the last 8 characters are
-enough; --match ignores such IDs if its text is shorter. Exits with 1 if nothing
-matches.`
+const selectionHelp = `Give IDs, a filter such as --match, --pattern or --group, or --all. Without a
+QUEUE, each ID is a NAME from "holdfast ls --state failed", in the default
+namespace unless you give --namespace. For a generated ID, the last 8 characters
+are enough; --match ignores such IDs if its text is shorter. Exits with 1 if
+nothing matches.`
 
 // ReprocessCommand returns the reprocess command.
 func ReprocessCommand(sess *session.Session) *cobra.Command {
 	b := &bulk{sess: sess, action: ops.Reprocess, verb: "reprocessed", format: "reprocessed %s: %s %s is pending\n"}
 	cmd := b.command(&cobra.Command{
-		Use:   "reprocess [QUEUE] {ID... | --match TEXT | --error-group ID | --all}",
+		Use:   "reprocess [QUEUE] {ID... | --match TEXT | --pattern ID | --all}",
 		Short: "Return failed messages to their queues",
 		Long: `Return failed messages to their original positions in their queues, and reset
 their failure counts. A message stays failed if another with its ID has been
@@ -49,21 +48,22 @@ and --all skip the messages that "holdfast salvage" has marked as doubtful.
 	return cmd
 }
 
-func failedPurgeCommand(sess *session.Session) *cobra.Command {
+// PurgeCommand returns the purge command.
+func PurgeCommand(sess *session.Session) *cobra.Command {
 	var yes bool
 	b := &bulk{sess: sess, action: ops.Purge, verb: "purged", format: "purged %[1]s\n"}
 	b.confirm = func(n int) bool {
 		return yes || !sess.IsTerminal(sess.In) || sess.Confirm("permanently delete "+display.Plural(int64(n), "failed message")+"?")
 	}
 	cmd := b.command(&cobra.Command{
-		Use:   "purge [QUEUE] {ID... | --match TEXT | --error-group ID | --all}",
+		Use:   "purge [QUEUE] {ID... | --match TEXT | --pattern ID | --all}",
 		Short: "Delete failed messages",
 		Long: `Delete failed messages permanently. On a terminal, a filter or --all asks for
 confirmation. Messages that fail after the question are kept.
 
 ` + selectionHelp,
-		Example: `  holdfast failed purge mail welcome-ann
-  holdfast failed purge mail --match 'no such user'`,
+		Example: `  holdfast purge mail welcome-ann
+  holdfast purge mail --match 'no such user'`,
 	})
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
@@ -87,7 +87,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&b.all, "all", false, "select all failed messages")
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		filtered := b.match != "" || b.errorGroup != "" || b.damaged || b.selected != inspect.SelectFlags{}
+		filtered := b.Filters()
 		named := !filtered && !b.all
 		queues := args
 		if named {
@@ -98,7 +98,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 		case err != nil:
 			return err
 		case named && len(args) == 0, filtered && b.all:
-			return clierr.Usagef("give either IDs, a filter (--match, --error-group, --damaged, --group, --kind, --since, --until) or --all")
+			return clierr.Usagef("give either IDs, a filter (--match, --pattern, --damaged, --group, --kind, --since, --until) or --all")
 		case b.withoutChildren && !named:
 			return clierr.Usagef("--without-children requires IDs; it cannot be combined with a filter or --all")
 		}
@@ -115,8 +115,8 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 				if filter.Queue != "" {
 					b.sess.WarnMisspelled(ctx, s, filter.Queue)
 				}
-				run := b.sess.Suggest("holdfast failed ls --namespace %s {store}", b.namespace)
-				return clierr.With(clierr.Nothingf("no failed message matches"), clierr.Details{Namespace: b.namespace, Run: run})
+				run := b.sess.Suggest("holdfast ls --state failed --namespace %s {store}", b.Namespace)
+				return clierr.With(clierr.Nothingf("no failed message matches"), clierr.Details{Namespace: b.Namespace, Run: run})
 			case b.confirm != nil && !b.confirm(len(targets)):
 				return fmt.Errorf("nothing was %s: %w", b.verb, clierr.ErrDeclined)
 			}
@@ -134,14 +134,12 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 	var entries []queue.Entry
 	seen := map[queue.Ref]bool{}
 	for _, name := range names {
-		switch e, err := b.lookUp(ctx, b.sess, s, inspect.ForWrite, name); {
+		switch e, err := b.lookUp(ctx, b.sess, s, name); {
 		case clierr.Interrupted(err):
 			return err
 		case err != nil:
 			b.sess.Report(err)
 		case !seen[e.Ref()]:
-			e.Payload = nil
-			e.Checkpoint = nil
 			seen[e.Ref()] = true
 			entries = append(entries, e)
 		}

@@ -58,7 +58,7 @@ func TestReprocessMatching(t *testing.T) {
 			if (got.Code == clierr.ExitNothing) != (try.want == "") || got.Code != clierr.ExitNothing && got.Code != clierr.ExitDone {
 				t.Errorf("exit %d, %s", got.Code, got.Err)
 			}
-			if left := clitest.Lines(s.Must("failed", "ls", "--json")); len(left) != 4-len(ids) {
+			if left := clitest.Lines(s.Must("ls", "--state", "failed", "--json")); len(left) != 4-len(ids) {
 				t.Errorf("left: %q", left)
 			}
 		})
@@ -121,7 +121,7 @@ func TestFailedNamespaces(t *testing.T) {
 
 	causes := func(args ...string) (causes []string) {
 		t.Helper()
-		for _, l := range clitest.Lines(s.Run(append([]string{"failed", "ls", "--json"}, args...)...).Out) {
+		for _, l := range clitest.Lines(s.Run(append([]string{"ls", "--state", "failed", "--json"}, args...)...).Out) {
 			causes = append(causes, clitest.Decode[display.EntryLine](t, l).Error)
 		}
 		return causes
@@ -134,14 +134,14 @@ func TestFailedNamespaces(t *testing.T) {
 		{[]string{"chat", "--namespace", ""}, "[common]"}, {[]string{"other"}, "[]"},
 	} {
 		if got := fmt.Sprint(causes(try.args...)); got != try.want {
-			t.Errorf("failed ls %q: got %s, want %s", try.args, got, try.want)
+			t.Errorf("ls --state failed %q: got %s, want %s", try.args, got, try.want)
 		}
 	}
-	if got := s.Must("failed", "show", "m", "--namespace", "bot/dead"); !strings.Contains(got, "  namespace   bot/dead\n") || !strings.Contains(got, "apart") {
-		t.Errorf("failed show: %q", got)
+	if got := s.Must("show", "m", "--namespace", "bot/dead"); !strings.Contains(got, "  namespace   bot/dead\n") || !strings.Contains(got, "apart") {
+		t.Errorf("show: %q", got)
 	}
-	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitNothing, "not_failed", "failed", "show", "x", "--namespace", "bot/dead").Err); l.Run != "holdfast failed ls --namespace bot/dead --dir "+s.Dir {
-		t.Errorf("failed show: %+v", l)
+	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitNothing, "not_failed", "show", "x", "--namespace", "bot/dead").Err); l.Run != "holdfast ls --state failed --namespace bot/dead --dir "+s.Dir {
+		t.Errorf("show: %+v", l)
 	}
 	s.Must("reprocess", "--all", "--namespace", "bot/dead")
 	if got := fmt.Sprint(causes("--namespace", "bot/dead")); got != "[]" {
@@ -150,7 +150,7 @@ func TestFailedNamespaces(t *testing.T) {
 	s.Must("fail", s.Claim("chat", "m").Receipt, "--error", "again")
 	s.Must("reprocess", "m", "--namespace", "bot/dead")
 	s.Must("fail", s.Claim("chat", "m").Receipt, "--error", "again")
-	s.Must("failed", "purge", "m", "--namespace", "bot/dead")
+	s.Must("purge", "m", "--namespace", "bot/dead")
 	if got := fmt.Sprint(causes()); got != "[common]" {
 		t.Errorf("left: %s", got)
 	}
@@ -176,7 +176,7 @@ func TestDamageInANamespace(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "damaged", command...).Err)
-		if l.Name != "m" || l.Namespace != "dead" || l.Run != "holdfast failed show m --namespace dead --dir "+s.Dir {
+		if l.Name != "m" || l.Namespace != "dead" || l.Run != "holdfast show m --namespace dead --dir "+s.Dir {
 			t.Errorf("%s: %+v", command[0], l)
 		}
 		// Once the payload is repaired, the message can be reprocessed.

@@ -3,6 +3,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
@@ -16,7 +17,7 @@ const PageSize = 5000
 // EachLive visits a queue's live messages in enqueue order. An empty state
 // selects all of them.
 func EachLive(ctx context.Context, s session.Store, q string, state queue.State, visit func(queue.Entry)) error {
-	o := queue.ListOptions{Limit: PageSize, State: state}
+	o := queue.ListOptions{Limit: PageSize, State: cmp.Or(state, queue.Live)}
 	return eachPage(&o, func() (queue.Page, error) { return s.List(ctx, q, o) }, func(p queue.Page) {
 		for _, e := range p.Entries {
 			visit(e)
@@ -24,10 +25,11 @@ func EachLive(ctx context.Context, s session.Store, q string, state queue.State,
 	})
 }
 
-// EachFailed visits the failed messages that match f, in name order.
-func EachFailed(ctx context.Context, s session.Store, f queue.FailedFilter, visit func(queue.Entry)) error {
-	o := queue.ListOptions{Limit: PageSize}
-	return eachPage(&o, func() (queue.Page, error) { return s.ListFailed(ctx, f, o) }, func(p queue.Page) {
+// eachFailed visits the failed messages of a queue and a namespace. An empty queue
+// or a nil namespace selects all.
+func eachFailed(ctx context.Context, s session.Store, q string, namespace *string, visit func(queue.Entry)) error {
+	o := queue.ListOptions{Limit: PageSize, State: queue.Failed, Namespace: namespace}
+	return eachPage(&o, func() (queue.Page, error) { return s.List(ctx, q, o) }, func(p queue.Page) {
 		for _, e := range p.Entries {
 			visit(e)
 		}

@@ -4,9 +4,7 @@ package inspect
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"math"
 	"strings"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
@@ -15,13 +13,16 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// PrintSearch is like PrintListing for the messages that match filter.
-func PrintSearch(ctx context.Context, sess *session.Session, s session.Store, f PageFlags, filter ops.Filter, row func(*queue.Entry) string) error {
-	filter.Key = f.key
-	return PrintListing(ctx, sess, f, row, func(o queue.ListOptions) (queue.Page, error) {
-		p, err := ops.Search(ctx, s, filter, o.After, o.Limit, math.MaxInt)
-		return p.Page, err
-	})
+func failedRow(e *queue.Entry) string {
+	if e == nil {
+		return "NAME\tQUEUE\tATTEMPTS\tBYTES\tFAILED\tERROR"
+	}
+	name := e.FailedName
+	if e.Namespace != "" {
+		name += " (namespace " + e.Namespace + ")"
+	}
+	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", name, e.Queue, e.Attempts, e.PayloadBytes,
+		display.Time(e.FailedAt), shortError(e.Error))
 }
 
 func finishedRow(e *queue.Entry) string {
@@ -29,11 +30,11 @@ func finishedRow(e *queue.Entry) string {
 		return "ID\tQUEUE\tSTATE\tKIND\tATTEMPTS\tENDED\tLAST ERROR"
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", e.ID, e.Queue, e.State, cmp.Or(display.Printable(e.Kind), "-"),
-		e.Attempts, display.Time(e.EndedAt), cmp.Or(ShortError(e.Error), "-"))
+		e.Attempts, display.Time(e.EndedAt), cmp.Or(shortError(e.Error), "-"))
 }
 
-// ShortError returns the part of an error that fits in a column.
-func ShortError(text string) string {
+// shortError returns the part of an error that fits in a column.
+func shortError(text string) string {
 	return display.TruncateRunes(display.Printable(strings.Join(strings.Fields(ops.Headline(text)), " ")), 60)
 }
 

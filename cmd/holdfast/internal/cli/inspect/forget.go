@@ -23,7 +23,7 @@ func ForgetCommand(sess *session.Session) *cobra.Command {
 		Use:   "forget QUEUE [ID...]",
 		Short: "Delete retained messages early",
 		Long: `Delete finished messages and their outcomes before their retention ends. Give
-either IDs or a filter. For failed messages, use "holdfast failed purge".`,
+either IDs or a filter. For failed messages, use "holdfast purge".`,
 		Example: `  holdfast forget mail welcome-42
   holdfast forget mail --until 7d
   holdfast forget mail --until 0s`,
@@ -74,8 +74,9 @@ func forget(ctx context.Context, s session.Store, ref queue.Ref) (string, error)
 // page, and returns their number.
 func forgetAll(ctx context.Context, s session.Store, name string, o queue.ListOptions) (n int64, _ error) {
 	o.Limit = 500
+	o.State = queue.Finished
 	for {
-		page, err := s.ListFinished(ctx, name, o)
+		page, err := s.List(ctx, name, o)
 		if err != nil {
 			return n, err
 		}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"text/tabwriter"
 
@@ -20,107 +21,72 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// PageFlags holds the paging and filter flags of ls and failed ls.
-type PageFlags struct {
+// pageFlags holds the paging flags of ls.
+type pageFlags struct {
 	limit int
 	after string
-	state string
-	key   string
-}
-
-func (f *PageFlags) Add(cmd *cobra.Command) {
-	cmd.Flags().IntVarP(&f.limit, "limit", "n", 0, "list at most `N` messages (default: all)")
-	cmd.Flags().StringVar(&f.after, "after", "", "continue from the `CURSOR` that --limit printed")
-	cmd.Flags().StringVar(&f.key, "key", "", "only messages with this `KEY`")
 }
 
 // LsCommand returns the ls command.
 func LsCommand(sess *session.Session) *cobra.Command {
-	var f PageFlags
-	var selected SelectFlags
+	var page pageFlags
+	var selected FilterFlags
+	var state, key string
 	var overdue bool
 	cmd := &cobra.Command{
 		Use:   "ls [QUEUE]",
-		Short: "List live or finished messages",
-		Long: `List a queue's pending and processing messages, oldest first.
+		Short: "List messages in any state",
+		Long: `List the messages of one queue or of all. Without --state, list those that are
+not done: the failed ones, newest first, and then the pending and processing
+ones, oldest first.
 
 With --state finished, --since or --until, list the messages that have ended,
-newest first; QUEUE is then optional. Failed ones are kept until they are purged,
-and others for their retention: see "holdfast set --help".
+newest first. Failed ones are kept until they are purged, and others for their
+retention: see "holdfast set --help".
 
 ATTEMPTS counts every claim, and notes those that were not failures: released
 or reprocessed, and reaped (the lease ended). RECEIPT is a short
 receipt that you can pass to commands such as ack and release.`,
 		Example: `  holdfast ls mail
-  holdfast ls mail --state scheduled --limit 20
+  holdfast ls mail --state failed --match timeout --limit 20
   holdfast ls --since 8h --kind invoice
   holdfast ls --overdue`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			filter := ops.Filter{State: queue.State(f.state)}
+			filter := ops.Filter{State: queue.State(state), Key: key}
 			if err := selected.Apply(cmd, &filter); err != nil {
 				return err
 			}
-			finished := filter.State != pending && filter.OnlyFinished()
-			if len(args) == 0 && !overdue && !finished {
-				return clierr.With(clierr.Usagef("ls needs a queue name"), clierr.Details{Run: sess.Suggest("holdfast status {store}")})
+			ctx := cmd.Context()
+			if overdue && (page != pageFlags{} || filter != ops.Filter{}) {
+				return clierr.Usagef("--overdue cannot be combined with --limit, --after or a filter")
 			}
-			for _, q := range args {
-				if err := rules.CheckQueue(q); err != nil {
+			if len(args) > 0 {
+				filter.Queue = args[0]
+				if err := rules.CheckQueue(filter.Queue); err != nil {
 					return err
 				}
 			}
-			ctx := cmd.Context()
-			if overdue {
-				if f != (PageFlags{}) || selected != (SelectFlags{}) {
-					return clierr.Usagef("--overdue cannot be combined with --limit, --after or a filter")
-				}
-				return sess.WithReadOnly(ctx, func(s session.Store) error { return listOverdue(ctx, sess, s, args) })
-			}
-			if finished {
-				if len(args) > 0 {
-					filter.Queue = args[0]
-				}
-				return sess.WithReadOnly(ctx, func(s session.Store) error {
-					sess.WarnMisspelled(ctx, s, args...)
-					return PrintSearch(ctx, sess, s, f, filter, finishedRow)
-				})
-			}
 			return clierr.With(sess.WithReadOnly(ctx, func(s session.Store) error {
-				sess.WarnMisspelled(ctx, s, args[0])
-				row, err := rowOf(ctx, s, args[0])
+				if overdue {
+					return listOverdue(ctx, sess, s, args)
+				}
+				sess.WarnMisspelled(ctx, s, args...)
+				row, err := rowOf(ctx, s, filter)
 				if err != nil {
 					return err
 				}
-				return PrintListing(ctx, sess, f, row, func(o queue.ListOptions) (queue.Page, error) {
-					o.Group = filter.Group
-					o.Kind = filter.Kind
-					o.Since = filter.Since
-					o.Until = filter.Until
-					return listLive(ctx, s, args[0], o)
-				})
-			}), clierr.Details{Queue: args[0]})
+				return printListing(ctx, sess, s, page, filter, row)
+			}), clierr.Details{Queue: filter.Queue})
 		},
 	}
-	f.Add(cmd)
 	selected.Add(cmd)
-	cmd.Flags().StringVar(&f.state, "state", "", "only this `STATE`: pending (ready, scheduled, blocked), processing or finished (completed, failed, cancelled, expired)")
-	cmd.Flags().BoolVar(&overdue, "overdue", false, "only expired leases; QUEUE is then optional")
+	cmd.Flags().IntVarP(&page.limit, "limit", "n", 0, "list at most `N` messages (default: all)")
+	cmd.Flags().StringVar(&page.after, "after", "", "continue from the `CURSOR` that --limit printed")
+	cmd.Flags().StringVar(&key, "key", "", "only messages with this `KEY`")
+	cmd.Flags().StringVar(&state, "state", "", "only this `STATE`: live, pending (ready, scheduled, blocked), processing or finished (completed, failed, cancelled, expired)")
+	cmd.Flags().BoolVar(&overdue, "overdue", false, "only expired leases")
 	return cmd
-}
-
-// pending is the --state for ready, scheduled and blocked messages.
-const pending queue.State = "pending"
-
-// listLive is like List, but also accepts "pending" for its three states.
-func listLive(ctx context.Context, s session.Store, name string, o queue.ListOptions) (queue.Page, error) {
-	if o.State != pending {
-		return s.List(ctx, name, o)
-	}
-	o.State = ""
-	page, err := s.List(ctx, name, o)
-	page.Entries = slices.DeleteFunc(page.Entries, func(e queue.Entry) bool { return e.State == queue.Processing })
-	return page, err
 }
 
 const liveHead = "ID\tSTATE\tKEY\tATTEMPTS\tBYTES\tENQUEUED\tRECEIPT"
@@ -139,6 +105,9 @@ func liveRow(e *queue.Entry) string {
 			state += ", " + f[0] + " " + display.TruncateRunes(f[1], 30)
 		}
 	}
+	if e.State == queue.Failed && e.Error != "" {
+		state += ": " + display.TruncateRunes(shortError(e.Error), 30)
+	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", e.ID, display.Printable(state), cmp.Or(display.Printable(e.Key), "-"),
 		display.AttemptsText(*e), e.PayloadBytes, display.Time(e.EnqueuedAt), receipt)
 }
@@ -146,23 +115,32 @@ func liveRow(e *queue.Entry) string {
 // importing is shown instead of ready while an open import prevents claims.
 const importing queue.State = "importing"
 
-// rowOf returns the row formatter for a queue.
-func rowOf(ctx context.Context, s session.Store, name string) (func(*queue.Entry) string, error) {
-	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
-	if err != nil || !st.Queues[name].Importing {
-		return liveRow, err
+// rowOf returns the row formatter for the messages that filter selects.
+func rowOf(ctx context.Context, s session.Store, filter ops.Filter) (func(*queue.Entry) string, error) {
+	switch filter.Selected() {
+	case queue.Failed:
+		return failedRow, nil
+	case queue.Finished, queue.Completed, queue.Cancelled, queue.Expired:
+		return finishedRow, nil
 	}
+	row := rowWithQueue
+	var o queue.StatusOptions
+	if filter.Queue != "" {
+		row = liveRow
+		o.Queues = []string{filter.Queue}
+	}
+	st, err := s.Status(ctx, o)
 	return func(e *queue.Entry) string {
-		if e == nil || e.State != queue.Ready {
-			return liveRow(e)
+		if e == nil || e.State != queue.Ready || !st.Queues[e.Queue].Importing {
+			return row(e)
 		}
 		held := *e
 		held.State = importing
-		return liveRow(&held)
-	}, nil
+		return row(&held)
+	}, err
 }
 
-func overdueRow(e *queue.Entry) string {
+func rowWithQueue(e *queue.Entry) string {
 	if e == nil {
 		return "QUEUE\t" + liveHead
 	}
@@ -196,27 +174,26 @@ func listOverdue(ctx context.Context, sess *session.Session, s session.Store, qu
 	if !found.Confirmed {
 		warnUnconfirmedListing(ctx, sess, len(found.Entries) == 0)
 	}
-	printPage(sess, found, overdueRow, true)
+	printPage(sess, found, rowWithQueue, true)
 	return nil
 }
 
-// PrintListing prints the pages returned by get. If --limit cuts the listing
-// short, it suggests the command for the next page. row
-// formats an entry, or the header if passed nil.
-func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, row func(*queue.Entry) string, get func(queue.ListOptions) (queue.Page, error)) error {
+// printListing prints the messages that match filter. If --limit cuts the listing
+// short, it suggests the command for the next page. row formats an entry, or the
+// header if passed nil.
+func printListing(ctx context.Context, sess *session.Session, s session.Store, f pageFlags, filter ops.Filter, row func(*queue.Entry) string) error {
 	if f.limit < 0 {
 		return clierr.Usagef("--limit %d: must not be negative", f.limit)
 	}
 	left := f.limit
 	marked := false
 	shown := 0
-	o := queue.ListOptions{After: f.after, State: queue.State(f.state), Key: f.key}
 	for {
-		o.Limit = PageSize
+		size := PageSize
 		if f.limit > 0 {
-			o.Limit = min(left, PageSize)
+			size = min(left, PageSize)
 		}
-		p, err := get(o)
+		p, err := ops.Search(ctx, s, filter, f.after, size, math.MaxInt)
 		if err != nil {
 			return err
 		}
@@ -224,16 +201,19 @@ func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, row f
 			marked = true
 			warnUnconfirmedListing(ctx, sess, len(p.Entries) == 0)
 		}
-		printPage(sess, p, row, shown == 0)
+		printPage(sess, p.Page, row, shown == 0)
 		if sess.Out.Flush() != nil {
 			return nil // cli.Run reports the write error
 		}
 		shown += len(p.Entries)
 		left = left - len(p.Entries)
-		o.After = p.Next
+		f.after = p.Next
 		if p.Next == "" {
 			if shown == 0 {
 				sess.Tip("no messages")
+			}
+			if p.Hint != "" {
+				sess.Note("no_retention", "%s", p.Hint)
 			}
 			return nil
 		}

@@ -81,7 +81,7 @@ func WithID(ctx context.Context, sess *session.Session, s session.Store, how Mat
 	m := Matcher{Given: id}
 	listErr := EachLive(ctx, s, q, "", func(e queue.Entry) { m.Add(e.ID) })
 	if listErr == nil && len(m.matches) == 0 {
-		listErr = EachFailed(ctx, s, queue.FailedFilter{Queue: q, AllNamespaces: true}, func(e queue.Entry) { m.Add(e.ID) })
+		listErr = eachFailed(ctx, s, q, nil, func(e queue.Entry) { m.Add(e.ID) })
 	}
 	if listErr != nil {
 		return listErr
@@ -104,13 +104,13 @@ func WithFailed(ctx context.Context, sess *session.Session, s session.Store, how
 		return clierr.With(err, clierr.Details{FailedName: name, Namespace: space})
 	}
 	m := Matcher{Given: name}
-	listErr := EachFailed(ctx, s, queue.FailedFilter{Namespace: space}, func(e queue.Entry) { m.Add(e.FailedName) })
+	listErr := eachFailed(ctx, s, "", &space, func(e queue.Entry) { m.Add(e.FailedName) })
 	if listErr != nil {
 		return listErr
 	}
 	fit, matchErr := expandName(sess, &m, how, err, "failed name")
 	if matchErr != nil {
-		return clierr.With(matchErr, clierr.Details{Namespace: space, Run: sess.Suggest("holdfast failed ls --namespace %s {store}", space)})
+		return clierr.With(matchErr, clierr.Details{Namespace: space, Run: sess.Suggest("holdfast ls --state failed --namespace %s {store}", space)})
 	}
 	return clierr.With(do(fit), clierr.Details{FailedName: fit, Namespace: space})
 }

@@ -37,12 +37,11 @@ func Redirect(sess *session.Session, out queue.Outcome, err error) error {
 	case failed && again:
 		command = "reprocess"
 	case failed && running("cancel"):
-		command = "failed purge"
+		command = "purge"
 	case failed:
-		command = "failed show"
 	case !out.State.Live():
 		command = "outcome"
-	case running("failed purge"):
+	case running("purge"):
 		command = "cancel"
 	case out.State == queue.Scheduled && again:
 		command = "run-now"
@@ -94,7 +93,7 @@ func explainNotFailed(ctx context.Context, sess *session.Session, s session.Stor
 	}
 	if _, ok := st.Queues[name]; ok {
 		return clierr.With(clierr.Wrapf(err, "%s is a queue, not the name of a failed message", name),
-			clierr.Details{Run: sess.Suggest("holdfast failed ls %s {store}", name)})
+			clierr.Details{Run: sess.Suggest("holdfast ls %s --state failed {store}", name)})
 	}
 	return err
 }

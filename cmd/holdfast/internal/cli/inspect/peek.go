@@ -33,7 +33,7 @@ rate and concurrency limits are ignored. Exits with 1 if none is ready.`,
 				if err != nil {
 					return err
 				}
-				if err := PrintEntries(ctx, sess, s, args[0], entries); err != nil {
+				if err := printEntries(ctx, sess, s, args[0], entries); err != nil {
 					return err
 				}
 				if len(entries) == 0 {

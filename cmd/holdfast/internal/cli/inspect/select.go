@@ -3,6 +3,7 @@
 package inspect
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,6 +11,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/ops"
+	"example.com/holdfast/internal/rules"
 )
 
 // SelectFlags selects messages by group, by kind and by the time at which they ended.
@@ -40,6 +42,40 @@ func (f SelectFlags) Apply(cmd *cobra.Command, filter *ops.Filter) (err error) {
 	}
 	filter.Until, err = parsePastTime("until", f.until, now)
 	return err
+}
+
+// FilterFlags adds the flags that search messages or select failed ones.
+type FilterFlags struct {
+	SelectFlags
+	Namespace      string
+	match, pattern string
+	damaged        bool
+}
+
+// Add defines the flags on cmd.
+func (f *FilterFlags) Add(cmd *cobra.Command) {
+	f.SelectFlags.Add(cmd)
+	cmd.Flags().StringVar(&f.match, "match", "", "only messages with `TEXT` in the ID, failed name, key or error, ignoring case")
+	cmd.Flags().StringVar(&f.pattern, "pattern", "", "only failed messages with the error pattern `ID` from \"holdfast failures\"")
+	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "only messages that failed because of a damaged payload or checkpoint")
+	cmd.Flags().StringVar(&f.Namespace, "namespace", "", "only failed messages in this `NAMESPACE`")
+}
+
+// Filters reports whether a flag other than --namespace is set.
+func (f FilterFlags) Filters() bool { return f != FilterFlags{Namespace: f.Namespace} }
+
+// Apply validates the flags and sets their fields in filter.
+func (f FilterFlags) Apply(cmd *cobra.Command, filter *ops.Filter) error {
+	if err := session.NotEmpty(cmd.Flags(), "match", "pattern"); err != nil {
+		return err
+	}
+	filter.Text = f.match
+	filter.Pattern = f.pattern
+	filter.Damaged = f.damaged
+	if cmd.Flags().Changed("namespace") {
+		filter.Namespace = &f.Namespace
+	}
+	return cmp.Or(f.SelectFlags.Apply(cmd, filter), rules.CheckNamespace(f.Namespace))
 }
 
 // parsePastTime parses a time, or a duration before now. Empty text is zero.

@@ -261,7 +261,7 @@ func TestReadsWhileAWriterHoldsTheLock(t *testing.T) {
 	}
 	server, end := startServer(s)
 	defer end()
-	for _, path := range []string{"status", "messages", "failed-groups", "find?id=a", "message?queue=mail&id=a"} {
+	for _, path := range []string{"status", "messages", "failures", "find?id=a", "message?queue=mail&id=a"} {
 		if got := server.Request("/v1/"+path, ""); !strings.Contains(got, `"confirmed":false`) || !strings.Contains(got, `"mail"`) {
 			t.Errorf("%s: %s", path, got)
 		}

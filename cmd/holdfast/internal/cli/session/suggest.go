@@ -17,7 +17,7 @@ import (
 
 // Suggest returns a command that a shell can run as printed:
 //
-//	sess.Suggest("holdfast failed show %s --namespace %s {store}", name, space)
+//	sess.Suggest("holdfast show %s --namespace %s {store}", name, space)
 //
 // Each %s takes a string or a []string and is quoted. After a long flag it is
 // that flag's value, and the flag is dropped if the value is empty. Any other %s

@@ -72,8 +72,11 @@ func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.R
 	return nil, f.err(queue.UncertainError{Result: back})
 }
 
-func (f *uncertainStore) LookupFailed(_ context.Context, name string, o queue.FailedFilter) (queue.Entry, error) {
-	return queue.Entry{FailedName: name, Queue: "chat", ID: "m", Namespace: o.Namespace}, nil
+func (f *uncertainStore) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
+	if o.FailedName == "" || o.Namespace == nil {
+		return f.FileStore.List(ctx, name, o)
+	}
+	return queue.Page{Entries: []queue.Entry{{FailedName: o.FailedName, Queue: "chat", ID: "m", Namespace: *o.Namespace}}}, nil
 }
 
 func (f *uncertainStore) Pause(context.Context, string, queue.PauseOptions) error {

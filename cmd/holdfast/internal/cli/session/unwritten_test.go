@@ -71,7 +71,7 @@ func TestChangeIsReportedWhenStdoutFails(t *testing.T) {
 	wantReport(run("", "fail", s.Claim("mail", "m").Receipt, "--error", "x"), "holdfast: failed mail m, but")
 	wantReport(run("", "reprocess", "m"), "holdfast: reprocessed m, but")
 	wantReport(run("", "retry", "--delay=0s", s.Claim("mail", "m").Receipt, "--max-failures", "1"), "holdfast: failed mail m, but")
-	wantReport(run("", "failed", "purge", "m"), "holdfast: purged m, but")
+	wantReport(run("", "purge", "m"), "holdfast: purged m, but")
 	wantReport(run("", "pause", "mail"), "holdfast: paused mail, but")
 	wantReport(run("", "resume", "mail"), "holdfast: resumed mail, but")
 	wantReport(run("", "cursor", "mail", "--set", "7"), "holdfast: set the cursor of mail, but")

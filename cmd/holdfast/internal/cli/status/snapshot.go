@@ -76,7 +76,7 @@ func (v *Snapshot) list(ctx context.Context, s session.Store, whole bool) error 
 // listQueue reads the oldest live message of a queue and, if whole is set, one
 // page of its claims. Neither read scans the backlog.
 func (v *Snapshot) listQueue(ctx context.Context, s session.Store, name string, q queue.QueueStatus, whole bool) error {
-	p, err := s.List(ctx, name, queue.ListOptions{Limit: 1})
+	p, err := s.List(ctx, name, queue.ListOptions{State: queue.Live, Limit: 1})
 	if err != nil {
 		return err
 	}
@@ -108,8 +108,7 @@ func (v *Snapshot) listFailed(ctx context.Context, s session.Store) error {
 		return nil
 	}
 	for _, space := range slices.Sorted(maps.Keys(spaces)) {
-		o := queue.ListOptions{Limit: MaxListed}
-		p, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: space}, o)
+		p, err := s.List(ctx, "", queue.ListOptions{Namespace: &space, Limit: MaxListed})
 		if err != nil {
 			return clierr.With(err, clierr.Details{Namespace: space})
 		}

@@ -81,7 +81,7 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 		return d.requeue(ctx, s)
 	}
 	// The name may have been reused since it was displayed.
-	now, err := s.LookupFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})
+	now, err := ops.Named(ctx, s, e.Namespace, e.FailedName)
 	switch {
 	case err != nil:
 		return "", err

@@ -99,7 +99,7 @@ func TestTopActionsOnChangedTargets(t *testing.T) {
 	b.send(tickMsg{})
 	b.press("3 d")
 	b.has("[y/N]")
-	s.Must("failed", "purge", "m")
+	s.Must("purge", "m")
 	s.Must("fail", s.Claimed("chat", "m", "none").Receipt, "--error", "two")
 	b.press("y")
 	b.has("changed")
@@ -116,7 +116,7 @@ func TestTopDoesNotRunAParentWithALostChild(t *testing.T) {
 	b := topOn(t, newSession(s.Dir, nil))
 	b.press("3 r y")
 	b.has("--without-children")
-	s.Must("failed", "show", "p")
+	s.Must("show", "p")
 }
 
 // A refusingStore shows one of everything, and refuses every change.
@@ -131,27 +131,19 @@ func (*refusingStore) Inspect(context.Context, filestore.InspectOptions) (filest
 	return sampleSnapshot().Status, nil
 }
 
-func (*refusingStore) List(_ context.Context, q string, _ queue.ListOptions) (queue.Page, error) {
+func (*refusingStore) List(_ context.Context, q string, o queue.ListOptions) (queue.Page, error) {
 	var p queue.Page
+	for _, e := range sampleSnapshot().Failed {
+		if o.Namespace != nil && (o.FailedName == "" || o.FailedName == e.FailedName) {
+			p.Entries = append(p.Entries, e)
+		}
+	}
 	for _, e := range sampleSnapshot().Claims {
 		if e.Queue == q {
 			p.Entries = append(p.Entries, e)
 		}
 	}
 	return p, nil
-}
-
-func (*refusingStore) ListFailed(_ context.Context, f queue.FailedFilter, _ queue.ListOptions) (queue.Page, error) {
-	return queue.Page{Entries: sampleSnapshot().Failed}, nil
-}
-
-func (*refusingStore) LookupFailed(_ context.Context, name string, _ queue.FailedFilter) (queue.Entry, error) {
-	for _, e := range sampleSnapshot().Failed {
-		if e.FailedName == name {
-			return e, nil
-		}
-	}
-	return queue.Entry{}, queue.ErrNotFailed
 }
 
 func (r *refusingStore) Pause(context.Context, string, queue.PauseOptions) error   { return r.err }

@@ -120,7 +120,7 @@ func (end ending) log(log *slog.Logger, w config, q queue.QueueStatus) {
 func (end ending) print(sess *session.Session, w config, q queue.QueueStatus) {
 	failed := fmt.Sprint(q.Failed, " failed")
 	if q.Failed > 0 {
-		failed += "; run: " + sess.Suggest("holdfast failed ls %s {store}", w.queue)
+		failed += "; run: " + sess.Suggest("holdfast ls %s --state failed {store}", w.queue)
 	}
 	if w.untilComplete {
 		sess.Note("complete", "%s has no more work; %s", w.queue, failed)

@@ -74,7 +74,7 @@ func TestWorkExitStatus(t *testing.T) {
 			if got := s.RunWork("chat", "--max-failures", "3", "--", "/bin/sh", "-c", c.script); got.Code != 0 {
 				t.Fatalf("%+v", got)
 			}
-			rows := clitest.Lines(s.Must("failed", "ls", "--json"))
+			rows := clitest.Lines(s.Must("ls", "--state", "failed", "--json"))
 			if c.cause == "" {
 				if len(rows) != 1 {
 					t.Errorf("failed: %q", rows)
@@ -99,7 +99,7 @@ func TestWorkKeepsTheEndOfStderr(t *testing.T) {
 	if got.Code != 0 || !strings.Contains(got.Err, "é 0\n") {
 		t.Fatalf("exit %d", got.Code)
 	}
-	e := clitest.Decode[display.EntryLine](t, s.Must("failed", "ls", "--json"))
+	e := clitest.Decode[display.EntryLine](t, s.Must("ls", "--state", "failed", "--json"))
 	if len(e.Error) > rules.MaxErrorBytes || len(e.Error) < rules.MaxErrorBytes-4 || !utf8.ValidString(e.Error) ||
 		!strings.HasPrefix(e.Error, "exit status 65: ") || !strings.HasSuffix(e.Error, "é 1999") {
 		t.Errorf("%d bytes: %q", len(e.Error), e.Error)
@@ -298,7 +298,7 @@ func TestWorkTimeoutIsAFailure(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	s.RunWork("chat", "--attempt-timeout=200ms", "--max-failures=1", "--", "/bin/sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`)
-	if e := clitest.Decode[display.EntryLine](t, s.Must("failed", "ls", "--json")); !strings.HasPrefix(e.Error, "timed out: ") {
+	if e := clitest.Decode[display.EntryLine](t, s.Must("ls", "--state", "failed", "--json")); !strings.HasPrefix(e.Error, "timed out: ") {
 		t.Errorf("%+v", e)
 	}
 }

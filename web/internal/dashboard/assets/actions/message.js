@@ -4,10 +4,10 @@ import { html } from "../lib/html.js";
 import { refOf } from "../lib/router.js";
 import { hasEnded } from "../lib/status.js";
 
-/** Identifies one failure, so that a later failure of the same name is left alone. */
-export const failureOf = ({ failed_name, namespace, generation, attempts }) => ({
-  failed_name,
-  namespace,
+/** Identifies one failure, so that a later failure of the same message is left alone. */
+export const failureOf = ({ queue, id, generation, attempts }) => ({
+  queue,
+  id,
   generation,
   attempts,
 });

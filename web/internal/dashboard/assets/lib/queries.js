@@ -31,12 +31,12 @@ export function useMessages(query, revision) {
   };
 }
 
-export const patternOf = (group) => group.pattern || "(no error recorded)";
+export const patternOf = ({ pattern }) => pattern || "(no error recorded)";
 
-/** Polls the error groups. That scans all failures, so it waits for their counts to change. */
-export function useGroups(filter, status) {
+/** Polls the error patterns. That scans all failures, so it waits for their counts to change. */
+export function usePatterns(filter, status) {
   const version = inScope(status, filter?.queue)
     .map((q) => [q.failed, q.counters.failed])
     .join();
-  return useResource("failed-groups", filter && { ...filter, limit: 1000 }, { version });
+  return useResource("failures", filter && { ...filter, limit: 1000 }, { version });
 }

@@ -5,29 +5,29 @@ import { Filter, Heading, KindFilter } from "../components/page.js";
 import { actionsTitle, paginate, Table } from "../components/table.js";
 import { number, plural, queueNames, relative } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { patternOf, useGroups } from "../lib/queries.js";
+import { patternOf, usePatterns } from "../lib/queries.js";
 import { link } from "../lib/router.js";
 
 const isFiltered = ({ q, group, kind }) => q || group || kind;
 
-function Groups({ data: { groups, total, total_groups }, filter, params }) {
-  const { rows, pager } = paginate(groups, params);
-  const filterOf = (group) => ({ ...filter, error_group: group.id });
+function Patterns({ data: { patterns, total, total_patterns }, filter, params }) {
+  const { rows, pager } = paginate(patterns, params);
+  const filterOf = (row) => ({ ...filter, pattern: row.id });
   const details = ({ queues, first_failed_at, last_failed_at }) =>
     `${queueNames(queues)} · first ${relative(first_failed_at)} · last ${relative(last_failed_at)}`;
   const columns = [
     {
       title: "Error",
-      cell: (group) => html`
+      cell: (row) => html`
         <a
           data-row
           class="pattern"
-          title=${group.example.error}
-          href=${link("messages", { ...filterOf(group), state: "failed" })}
+          title=${row.example.error}
+          href=${link("messages", { ...filterOf(row), state: "failed" })}
         >
-          ${patternOf(group)}
+          ${patternOf(row)}
         </a>
-        <small class="line">${details(group)}</small>
+        <small class="line">${details(row)}</small>
       `,
     },
     {
@@ -41,9 +41,9 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
     {
       title: actionsTitle,
       class: "buttons",
-      cell: (group) => html`
+      cell: (row) => html`
         <div class="actions">
-          <${BulkButtons} filter=${filterOf(group)} description=${patternOf(group)} />
+          <${BulkButtons} filter=${filterOf(row)} description=${patternOf(row)} />
         </div>
       `,
     },
@@ -54,10 +54,10 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
       hint="A message that fails stays here until you reprocess or purge it."
     />
   `;
-  const partial = `Only the ${number(groups.length)} largest groups are listed. Use the filter to find others.`;
+  const partial = `Only the ${number(patterns.length)} most frequent patterns are listed. Use the filter to find others.`;
   return html`
     ${
-      total_groups > groups.length &&
+      total_patterns > patterns.length &&
       html`
         <p class="notice">${partial}</p>
       `
@@ -66,7 +66,7 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
       label="Failures by error"
       columns=${columns}
       rows=${rows}
-      rowKey=${(group) => group.id}
+      rowKey=${(row) => row.id}
       empty=${empty}
     />
     ${pager}
@@ -76,11 +76,11 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
 export function Failures({ params, status }) {
   const { queue, q, group, kind } = params;
   const filter = { queue, q, group, kind };
-  const groups = useGroups(filter, status);
-  const { total, total_groups } = groups.data ?? {};
+  const patterns = usePatterns(filter, status);
+  const { total, total_patterns } = patterns.data ?? {};
   return html`
     <${Heading} title="Failures" status=${status} queue=${queue} />
-    <section class="card groups">
+    <section class="card patterns">
       ${
         group &&
         html`
@@ -94,7 +94,7 @@ export function Failures({ params, status }) {
           total > 0 &&
           html`
             <a href=${link("messages", { ...filter, state: "failed" })}>
-              ${`${plural(total, "message")} in ${plural(total_groups, "error group")}`}
+              ${`${plural(total, "message")} in ${plural(total_patterns, "error pattern")}`}
             </a>
             <div class="actions">
               <${BulkButtons} filter=${filter} suffix=${isFiltered(filter) ? "matching" : "all"} />
@@ -103,9 +103,9 @@ export function Failures({ params, status }) {
         }
       </div>
       <${Loaded}
-        resource=${groups}
+        resource=${patterns}
         render=${(data) => html`
-          <${Groups} data=${data} filter=${filter} params=${params} />
+          <${Patterns} data=${data} filter=${filter} params=${params} />
         `}
       />
     </section>

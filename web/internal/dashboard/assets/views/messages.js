@@ -10,7 +10,7 @@ import { CursorPager, pageSize } from "../components/table.js";
 import { TimeRangeButton } from "../components/time-range.js";
 import { capitalize, number, plural, timeRange } from "../lib/format.js";
 import { html, useLayoutEffect, useState } from "../lib/html.js";
-import { patternOf, useGroups, useMessages } from "../lib/queries.js";
+import { patternOf, usePatterns, useMessages } from "../lib/queries.js";
 import { useResource } from "../lib/resource.js";
 import { link, linkWith } from "../lib/router.js";
 import { hasEnded, inScope, retainedStates, states, sum } from "../lib/status.js";
@@ -21,7 +21,7 @@ function Tabs({ current = "", count }) {
     const n = count(state);
     return html`
       <a
-        href=${linkWith({ state, error_group: "", ...range })}
+        href=${linkWith({ state, pattern: "", ...range })}
         aria-current=${state === current && "page"}
       >
         ${capitalize(state || "current")}
@@ -52,13 +52,13 @@ function ExactMatches({ id, queue }) {
 }
 
 export function Messages({ params, status }) {
-  const { queue, state, q, key, group, kind, since, until, error_group, after } = params;
-  const filter = { queue, q, key, group, kind, since, until, error_group };
-  const filtered = q || key || group || kind || since || until || error_group;
+  const { queue, state, q, key, group, kind, since, until, pattern, after } = params;
+  const filter = { queue, q, key, group, kind, since, until, pattern };
+  const filtered = q || key || group || kind || since || until || pattern;
   const retained = retainedStates.includes(state);
   const page = useMessages({ ...filter, state, after, limit: pageSize }, status.revision);
-  const errorGroup = useGroups(error_group ? filter : null, status).data?.groups[0];
-  const pattern = errorGroup && patternOf(errorGroup);
+  const failures = usePatterns(pattern ? filter : null, status).data?.patterns[0];
+  const patternText = failures && patternOf(failures);
 
   const [selected, setSelected] = useState(new Map());
   const clear = () => setSelected(new Map());
@@ -71,14 +71,14 @@ export function Messages({ params, status }) {
     return state ? sum(queues, state) : sum(queues, "unacked") + sum(queues, "failed");
   }
   const hasFailures =
-    state === "failed" && (error_group ? errorGroup : page.data?.entries.length > 0);
+    state === "failed" && (pattern ? failures : page.data?.entries.length > 0);
   const bulk = selected.size
     ? {
         suffix: number(selected.size),
         filter: { messages: [...selected.values()].map(failureOf) },
         onDone: clear,
       }
-    : { suffix: filtered ? "matching" : "all", filter, description: pattern };
+    : { suffix: filtered ? "matching" : "all", filter, description: patternText };
 
   const title = ["No", after && "more", filtered && "matching", state, "messages"]
     .filter(Boolean)
@@ -101,7 +101,7 @@ export function Messages({ params, status }) {
       ${
         q &&
         html`
-          <a href=${link("failures", { queue, q, group, kind })}>Group failures by error</a>
+          <a href=${link("failures", { queue, q, group, kind })}>Count failures by error</a>
         `
       }
       ${
@@ -150,15 +150,15 @@ export function Messages({ params, status }) {
         `
       }
       ${
-        error_group &&
+        pattern &&
         html`
           <${Chip}
-            name="error group"
-            params=${["error_group"]}
+            name="error pattern"
+            params=${["pattern"]}
             label=${
-              errorGroup ? `${plural(errorGroup.count, "message")} failed with` : "Error group"
+              failures ? `${plural(failures.count, "message")} failed with` : "Error pattern"
             }
-            text=${pattern}
+            text=${patternText}
           />
         `
       }
@@ -196,7 +196,7 @@ export function Messages({ params, status }) {
       <${CursorPager}
         after=${after}
         next=${page.data?.next}
-        total=${errorGroup?.count ?? count(state)}
+        total=${failures?.count ?? count(state)}
       />
     </section>
   `;

@@ -95,11 +95,11 @@ func settle(name, id string, apply func(*State), call func(context.Context, queu
 // receiptOf reads a receipt from the store, because the process that claimed
 // the message may have been killed.
 func receiptOf(ctx context.Context, q queue.Store, id string) (queue.Receipt, error) {
-	entries, err := q.Show(ctx, Queue, id)
+	page, err := q.List(ctx, Queue, queue.ListOptions{State: queue.Live, ID: id})
 	if err != nil {
 		return queue.Receipt{}, err
 	}
-	for _, e := range entries {
+	for _, e := range page.Entries {
 		if e.State == queue.Processing {
 			return e.Receipt, nil
 		}

@@ -23,25 +23,23 @@ func Read(ctx context.Context, q queue.Store) (Snapshot, error) {
 		return seen, err
 	}
 	seen.counters = st.Queues[Queue].Counters
-	live, err := all(func(o queue.ListOptions) (queue.Page, error) { return q.List(ctx, Queue, o) })
+	live, err := all(ctx, q, queue.ListOptions{State: queue.Live})
 	if err != nil {
 		return seen, err
 	}
 	for _, e := range live {
-		payload, err := payloadOf(ctx, q, e)
+		shown, err := q.Show(ctx, e.Ref())
 		if err != nil {
 			return seen, err
 		}
-		seen.live = append(seen.live, line(e.ID, string(e.State), e.Returned != "", e.Attempts, e.Uncounted, e.Error, payload))
+		seen.live = append(seen.live, line(e.ID, string(e.State), e.Returned != "", e.Attempts, e.Uncounted, e.Error, shown.Payload))
 	}
-	failed, err := all(func(o queue.ListOptions) (queue.Page, error) {
-		return q.ListFailed(ctx, queue.FailedFilter{}, o)
-	})
+	failed, err := all(ctx, q, queue.ListOptions{Namespace: new("")})
 	if err != nil {
 		return seen, err
 	}
 	for _, e := range failed {
-		shown, err := q.LookupFailed(ctx, e.FailedName, queue.FailedFilter{})
+		shown, err := q.Show(ctx, e.Ref())
 		if err != nil {
 			return seen, err
 		}
@@ -51,10 +49,9 @@ func Read(ctx context.Context, q queue.Store) (Snapshot, error) {
 }
 
 // all reads a listing, stopping once it is longer than the workload allows.
-func all(list func(queue.ListOptions) (queue.Page, error)) (entries []queue.Entry, err error) {
-	var o queue.ListOptions
+func all(ctx context.Context, q queue.Store, o queue.ListOptions) (entries []queue.Entry, err error) {
 	for {
-		page, err := list(o)
+		page, err := q.List(ctx, Queue, o)
 		if err != nil {
 			return nil, err
 		}
@@ -64,19 +61,6 @@ func all(list func(queue.ListOptions) (queue.Page, error)) (entries []queue.Entr
 		}
 		o.After = page.Next
 	}
-}
-
-func payloadOf(ctx context.Context, q queue.Store, e queue.Entry) ([]byte, error) {
-	shown, err := q.Show(ctx, Queue, e.ID)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range shown {
-		if s.Generation == e.Generation {
-			return s.Payload, nil
-		}
-	}
-	return nil, fmt.Errorf("%s is listed but cannot be read: %w", e.ID, queue.ErrNotFound)
 }
 
 // line formats a message and its payload for comparison.

@@ -6,9 +6,9 @@ import (
 	"example.com/holdfast/internal/ops"
 )
 
-// A Group is the JSON form of ops.FailureGroup.
-type Group struct {
-	ID      string         `json:"id" doc:"pass as group to list or select these messages"`
+// An ErrorPattern is the JSON form of ops.ErrorPattern.
+type ErrorPattern struct {
+	ID      string         `json:"id" doc:"pass as pattern to list or select these messages"`
 	Pattern string         `json:"pattern" doc:"the error, with placeholders for the parts that vary"`
 	Count   int            `json:"count"`
 	Queues  map[string]int `json:"queues" doc:"the count for each queue"`
@@ -17,7 +17,7 @@ type Group struct {
 	Last    time.Time      `json:"last_failed_at"`
 }
 
-// GroupOf converts a group to its JSON form.
-func GroupOf(g *ops.FailureGroup) Group {
-	return Group{g.ID, g.Pattern, g.Count, g.Queues, EntryOf(g.Example), g.First.UTC(), g.Last.UTC()}
+// ErrorPatternOf converts a pattern to its JSON form.
+func ErrorPatternOf(p *ops.ErrorPattern) ErrorPattern {
+	return ErrorPattern{p.ID, p.Pattern, p.Count, p.Queues, EntryOf(p.Example), p.First.UTC(), p.Last.UTC()}
 }
