@@ -11,7 +11,24 @@
 //
 // The [Queue] also builds follow-ups, flows and schedules from typed values.
 // docs/guides/getting-started.md and docs/guides/service.md have complete
-// programs.
+// programs, and docs/concepts.md says when to use ID, Key, Unique, Group and Kind.
+//
+// # Everyday tasks
+//
+//	Enqueue, now or later           Queue.Enqueue, EnqueueOptions.Delay
+//	Process messages                worker.Run
+//	Count messages                  Store.Status
+//	List messages, in any state     Store.List
+//	See why one waits or failed     Store.Show
+//	Wait for its result             Store.WaitOutcome
+//	Retry a failed message          Operator.Reprocess
+//	Cancel a message                Store.Cancel
+//	Enqueue on a schedule           Queue.SetPeriodic
+//	Limit a queue, set a retention  Store.Configure
+//	Pause a queue                   Operator.Pause
+//	Back up a store                 transfer.BackupFile
+//
+// A [Store] has the methods of [Operator] and [Consumer] too.
 //
 // # The life of a message
 //
@@ -43,7 +60,7 @@
 // Delivery is at least once: a side effect may repeat if the process dies
 // before the ack is durable.
 //
-// Once faults stop, every due message runs within a bound, or Store.Health
+// Once faults stop, every due message runs within a bound, or Operator.Health
 // or its [Blocker] names what is in the way. docs/guides/progress.md states the
 // bound.
 //

@@ -118,7 +118,7 @@ type ListOptions struct {
 	Since, Until time.Time
 
 	// FailedName and Namespace select failed messages, from an index; see
-	// Store.Fail. Without a time range, the result is sorted by failed name.
+	// Consumer.Fail. Without a time range, the result is sorted by failed name.
 	FailedName string
 	Namespace  *string // nil: all namespaces. new(""): the default one
 }

@@ -194,7 +194,7 @@ type Delivery struct {
 	Expiries uint64 // claims of this generation that ended by reaping
 
 	// Checkpoint is the JSON value that an earlier attempt last passed to
-	// Store.SaveCheckpoint, or nil. UncountedExpiries is how many of the Expiries
+	// Consumer.SaveCheckpoint, or nil. UncountedExpiries is how many of the Expiries
 	// happened before it last changed.
 	Checkpoint        []byte
 	UncountedExpiries uint64

@@ -34,8 +34,10 @@ type Operator interface {
 	// ErrDuplicate if another message holds its unique key.
 	//
 	// A ref without a generation selects the latest failure of the ID, as in Show.
-	// A [ReprocessChange] has options. Unlike Reprocess, it refuses a message with
-	// Entry.Doubtful by default, so use it to reprocess a whole listing.
+	//
+	// To reprocess many messages, List those with the State Failed, and pass a
+	// [ReprocessChange] for each to Update. The change has options, and refuses a
+	// message with Entry.Doubtful by default.
 	Reprocess(ctx context.Context, ref Ref) error
 
 	// Purge removes a failed message, selected as in Reprocess, or returns
@@ -52,7 +54,8 @@ type Operator interface {
 
 	// Pause makes Claim skip a queue or one of its groups, for a time or until
 	// Resume. Other calls, including Load, still work. It never shortens a pause:
-	// to do that, call Resume first. Errors: *FieldError.
+	// to do that, call Resume first. A queue that does not exist yet is created
+	// paused. Errors: *FieldError.
 	Pause(ctx context.Context, queue string, o PauseOptions) error
 
 	// Resume ends a pause of any length. It is idempotent.

@@ -11,7 +11,7 @@ import (
 // sleeps while they allow none. Load ignores them but counts towards them.
 type Settings struct {
 	// Retention is how long a message is kept after it has ended, with its outcome,
-	// payload and history; see Store.ListFinished. Zero: not at all.
+	// payload and history; see Store.List. Zero: not at all.
 	Retention time.Duration
 
 	// MaxPending limits the pending messages. An enqueue that would exceed it

@@ -107,7 +107,7 @@ type Store interface {
 
 	// Wait blocks until one snapshot shows the selected work complete, and
 	// returns that snapshot. It returns an error if the store needs recovery.
-	// A tick that has not fired is not a message yet; see Store.FirePeriodic.
+	// A tick that has not fired is not a message yet; see Consumer.FirePeriodic.
 	Wait(ctx context.Context, o WaitOptions) (Status, error)
 
 	// Cursor returns the value of the queue's last [CursorChange], or "".

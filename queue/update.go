@@ -24,12 +24,12 @@ type (
 		Queue   string
 		Message Message
 	}
-	// ClaimChange is Store.Claim.
+	// ClaimChange is Consumer.Claim.
 	ClaimChange struct {
 		Queue   string
 		Options ClaimOptions
 	}
-	// LoadChange is Store.Load, except that a damaged payload is reported in
+	// LoadChange is Consumer.Load, except that a damaged payload is reported in
 	// Applied.Claimed instead of as an error.
 	LoadChange struct {
 		Queue, ID string
@@ -46,7 +46,7 @@ type (
 	// outcome. A Ref without a generation selects the one that ended last. It
 	// returns ErrNotFound for a message that is live, failed or not retained.
 	ForgetChange struct{ Ref Ref }
-	// AckChange is Store.Ack, with an optional result.
+	// AckChange is Consumer.Ack, with an optional result.
 	AckChange struct {
 		Receipt Receipt
 
@@ -54,17 +54,17 @@ type (
 		// the message's [Outcome] and its parent. Empty: no result.
 		Result []byte
 	}
-	// ReleaseChange is Store.Release.
+	// ReleaseChange is Consumer.Release.
 	ReleaseChange struct {
 		Receipt Receipt
 		Options ReleaseOptions
 	}
-	// RetryChange is Store.Retry.
+	// RetryChange is Consumer.Retry.
 	RetryChange struct {
 		Receipt Receipt
 		Options RetryOptions
 	}
-	// ExtendChange is Store.Extend.
+	// ExtendChange is Consumer.Extend.
 	ExtendChange struct {
 		Receipt Receipt
 		Lease   time.Duration
@@ -73,32 +73,32 @@ type (
 		// until this attempt ends. Empty: keep the previous one.
 		Progress []byte
 	}
-	// FailChange is Store.Fail.
+	// FailChange is Consumer.Fail.
 	FailChange struct {
 		Receipt Receipt
 		Options FailOptions
 	}
-	// CheckpointChange is Store.SaveCheckpoint.
+	// CheckpointChange is Consumer.SaveCheckpoint.
 	CheckpointChange struct {
 		Receipt    Receipt
 		Checkpoint []byte
 	}
-	// ReapChange is Store.Reap with ReapOptions.Receipt.
+	// ReapChange is Consumer.Reap with ReapOptions.Receipt.
 	ReapChange struct {
 		Receipt     Receipt
 		MaxExpiries uint64 // as in ReapOptions
 	}
-	// ReprocessChange is Store.Reprocess, with options.
+	// ReprocessChange is Operator.Reprocess, with options.
 	ReprocessChange struct {
 		Ref     Ref
 		Options ReprocessOptions
 	}
-	// PurgeChange is Store.Purge, with options.
+	// PurgeChange is Operator.Purge, with options.
 	PurgeChange struct {
 		Ref     Ref
 		Options PurgeOptions
 	}
-	// PauseChange is Store.Pause. Together with a ReleaseChange, it returns a
+	// PauseChange is Operator.Pause. Together with a ReleaseChange, it returns a
 	// message and keeps every consumer from claiming the next one.
 	PauseChange struct {
 		Queue   string

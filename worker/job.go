@@ -73,7 +73,8 @@ func (j *Job[T]) TakeFollowUps() []queue.Change {
 
 // SetResult sets the result that the worker commits with the ack, for the
 // message's [queue.Outcome] and its parent. It writes nothing itself. The value
-// is encoded like a payload, to at most 16 KiB. The last call counts.
+// is encoded like a payload, to at most 16 KiB. The last call counts. To read the
+// result after the message has completed, enqueue it with a Retention.
 //
 // An invalid value returns a *queue.FieldError. Unless the handler sets another,
 // the worker then fails the message instead of acking it. It also does so after a

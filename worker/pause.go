@@ -13,7 +13,7 @@ import (
 // refuses all calls for a while, as with HTTP 429.
 //
 // Handlers that are running finish. No worker starts another until the pause is
-// over or Store.Resume ends it. The message keeps its place in the queue. A longer
+// over or Operator.Resume ends it. The message keeps its place in the queue. A longer
 // pause stays in force. A d of 0 or less means one second. The pause also applies
 // if the message was cancelled or its claim was lost meanwhile.
 func PauseQueue(d time.Duration) error { return pause{length: pauseLength(d)} }

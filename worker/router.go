@@ -14,7 +14,7 @@ import (
 // handler may return it to leave a message to a worker that knows its kind.
 //
 // The message is released without counting a failure, for up to 1 s at first
-// and up to 10 minutes after ten releases. Store.Health reports it meanwhile.
+// and up to 10 minutes after ten releases. Operator.Health reports it meanwhile.
 // Wrap the error with [Fail] to fail the message instead.
 var ErrUnknownKind error = unknownKind{}
 

@@ -9,7 +9,7 @@ func (tx *Tx) cancel(ref queue.Ref) (running bool, err error) {
 	failed := q.cancelFailedParent(ref.ID, ref.Generation)
 	live, running := q.cancel(ref.ID, ref.Generation)
 	if !failed && !live {
-		return false, notFound(ref.Queue, ref.ID)
+		return false, notLive(ref.Queue, ref.ID)
 	}
 	return running, nil
 }
@@ -179,7 +179,7 @@ func (tx *Tx) runNow(ref queue.Ref) error {
 	s := old
 	selected := old.selected(ref.Generation)
 	if selected == nil {
-		return notFound(ref.Queue, ref.ID)
+		return notLive(ref.Queue, ref.ID)
 	}
 	for _, m := range selected {
 		if m.NotBefore > tx.Now.Millis() {

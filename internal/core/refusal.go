@@ -14,6 +14,7 @@ func Refusals() map[string]any {
 	return map[string]any{
 		"duplicate":         duplicate,
 		"notFound":          notFound,
+		"notLive":           notLive,
 		"notRetained":       notRetained,
 		"messageLeased":     messageLeased,
 		"keyBusy":           keyBusy,
@@ -112,13 +113,17 @@ func notFound(name, id string) error {
 	return fmt.Errorf("%s/%s: %w", name, id, queue.ErrNotFound)
 }
 
+func notLive(name, id string) error {
+	return fmt.Errorf("%w is pending or processing", notFound(name, id))
+}
+
 func notRetained(name, id string) error {
 	return fmt.Errorf("%w; %s", notFound(name, id), noRetention(name))
 }
 
 func noRetention(name string) string {
 	return fmt.Sprintf("queue %s does not retain completed or cancelled messages; to keep them from now on, "+
-		"set Settings.Retention (holdfast set --queue %[1]s retention=24h)", name)
+		"give it a retention (holdfast set --queue %[1]s retention=24h)", name)
 }
 
 func messageLeased(name, id string, attempt uint64, l *Lease) error {

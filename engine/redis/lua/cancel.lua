@@ -2,7 +2,7 @@ function tx.cancel(ref)
   local q = tx.writable(ref.Queue)
   local failed = q:cancelFailedParent(ref.ID, ref.Generation)
   local live, running = q:cancel(ref.ID, ref.Generation)
-  if not failed and not live then refuse('notFound', ref.Queue, ref.ID) end
+  if not failed and not live then refuse('notLive', ref.Queue, ref.ID) end
   return running
 end
 
@@ -51,7 +51,7 @@ function tx.runNow(ref)
   local q = tx.writable(ref.Queue)
   local old = q:slot(ref.ID)
   local s, list = old, selected(old, ref.Generation)
-  if not list[1] then refuse('notFound', ref.Queue, ref.ID) end
+  if not list[1] then refuse('notLive', ref.Queue, ref.ID) end
   for _, m in ipairs(list) do
     if m.NotBefore > tx.now then s = replace(s, m, with(m, {NotBefore = tx.now, DelayedAt = tx.now})) end
   end

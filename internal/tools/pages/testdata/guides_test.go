@@ -28,7 +28,7 @@ func TestResultsAndFlows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if total, err := store.WaitOutcome(ctx, flow[0].Ref()); string(total.Result) != "25" || err != nil {
+		if total, err := store.WaitOutcome(ctx, flow[0].Flow[0].Ref()); string(total.Result) != "25" || err != nil {
 			t.Errorf("sum: got %s, %v; want 25", total.Result, err)
 		}
 	})

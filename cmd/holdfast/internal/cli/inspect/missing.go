@@ -92,7 +92,7 @@ func explainNotFailed(ctx context.Context, sess *session.Session, s session.Stor
 		return fmt.Errorf("%v; %w", err, Redirect(sess, found[max(i, 0)], err))
 	}
 	if _, ok := st.Queues[name]; ok {
-		return clierr.With(clierr.Wrapf(err, "%s is a queue, not the name of a failed message", name),
+		return clierr.With(clierr.Wrapf(err, "%s is a queue, not a failed message; add the ID, a filter or --all", name),
 			clierr.Details{Run: sess.Suggest("holdfast ls %s --state failed {store}", name)})
 	}
 	return err

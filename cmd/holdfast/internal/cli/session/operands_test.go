@@ -74,7 +74,7 @@ func TestOperandsAreBounded(t *testing.T) {
 	// This deadlocks if fewer operands run concurrently.
 	f := &clitest.AckStore{Together: session.MaxConcurrent, Gate: make(chan struct{})}
 	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
-	if got := clitest.Lines(s.Must(append([]string{"ack"}, fakeReceipts(1000)...)...)); len(got) != 1000 || got[999] != "acked chat m999" {
+	if got := clitest.Lines(s.Must(append([]string{"ack"}, fakeReceipts(1000)...)...)); len(got) != 1000 || got[999] != "completed chat m999" {
 		t.Errorf("%d results", len(got))
 	}
 	if f.Peak != session.MaxConcurrent {
@@ -90,7 +90,7 @@ func TestTheSameReceiptTwiceIsSettledInOrder(t *testing.T) {
 		t.Errorf("groups: %s", got)
 	}
 	got := s.Run("ack", r, r, r[len(r)-12:])
-	if got.Out != "acked chat m\n" || len(clitest.Lines(got.Err)) != 2 || got.Code != clierr.ExitRefused {
+	if got.Out != "completed chat m\n" || len(clitest.Lines(got.Err)) != 2 || got.Code != clierr.ExitRefused {
 		t.Errorf("%+v", got)
 	}
 }
@@ -100,8 +100,8 @@ func TestInterruptedOperandsAreOneLine(t *testing.T) {
 		gone string // a message that is refused
 		want string
 	}{
-		{"", "stopped: 18 of 500 acked, 482 not tried"},
-		{"m3", "stopped: 17 of 500 acked, 1 refused, 482 not tried"},
+		{"", "stopped: 18 of 500 completed, 482 not tried"},
+		{"m3", "stopped: 17 of 500 completed, 1 refused, 482 not tried"},
 	} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		var settled int

@@ -93,7 +93,7 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 	const r = "s:chat:m:g.0:1"
 	until := display.Time(time.Unix(4e9, 0))
 	for _, try := range []struct{ args, want string }{
-		{"ack " + r, "acked chat m\n"},
+		{"ack " + r, "completed chat m\n"},
 		{"release " + r, "released chat m\n"},
 		{"retry --delay=0s " + r, "failed chat m as m~g\n"},
 		{"extend " + r, "extended chat m until " + until + "\n"},

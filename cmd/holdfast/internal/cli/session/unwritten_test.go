@@ -87,7 +87,7 @@ func TestChangeIsReportedWhenStdoutFails(t *testing.T) {
 	if receipts = clitest.Lines(got.Err)[1:]; len(receipts) != 40 {
 		t.Fatalf("%d receipts", len(receipts))
 	}
-	wantReport(run("", append([]string{"ack"}, receipts...)...), fmt.Sprintf("holdfast: acked %d messages", 40))
+	wantReport(run("", append([]string{"ack"}, receipts...)...), fmt.Sprintf("holdfast: completed %d messages", 40))
 	if st := clitest.Decode[status.Line](t, s.Must("status", "--json")); !st.Queues["mail"].Complete {
 		t.Errorf("%+v", st)
 	}
