@@ -96,7 +96,7 @@ def work(message):
     except Exception as error:
         # The server chooses the backoff. It ends a cancelled message instead.
         limit = 1 if isinstance(error, Permanent) else 20
-        call("retry", receipt=receipt, cause=repr(error)[:1000], max_failures=limit)
+        call("retry", receipt=receipt, error=repr(error)[:1000], max_failures=limit)
     finally:
         stop.set()
 
