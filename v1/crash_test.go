@@ -253,7 +253,7 @@ func eachRoute(t *testing.T, f func(t *testing.T, c crashScenario, route, next R
 				if next != route || c.same {
 					t.Run(fmt.Sprintf("%s/%v-then-%v", c.name, route, next), func(t *testing.T) {
 						if c.name != "load-newer" {
-							testrun.Sample(t, 3)
+							testrun.Sample(t, 6)
 						}
 						t.Parallel()
 						f(t, c, route, next)

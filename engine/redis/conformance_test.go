@@ -53,7 +53,7 @@ func (f *fixture) is(err, want error) {
 }
 
 func TestConformance(t *testing.T) {
-	conformance.Run(t, conformance.Sampled(10, engineOn(startServer(t))))
+	conformance.Run(t, conformance.Sampled(16, engineOn(startServer(t))))
 }
 
 // Without functions, each call runs a script that link.go has made for it.

@@ -149,6 +149,7 @@ func returnAtOnce(context.Context)     {}
 func runUntilDone(ctx context.Context) { <-ctx.Done() }
 
 func TestNoHerdOfWorkers(t *testing.T) {
+	testrun.NeedFull(t, "starts a fleet of workers")
 	f := newFleet(t, startServer(t), fleetSize)
 	ctx := t.Context()
 	limit := func(name string, s queue.ConfigureOptions) { f.must(f.Configure(ctx, name, s)) }
@@ -211,6 +212,7 @@ func (f *fleet) update(changes ...queue.Change) { f.must(errOf(f.Update(f.t.Cont
 
 // Handles that learn of a due time from their own check must not all keep it.
 func TestNoHerdAtKnownTime(t *testing.T) {
+	testrun.NeedFull(t, "starts a fleet of workers")
 	f := newFleet(t, startServer(t), fleetSize)
 	started := f.work(returnAtOnce, "q")
 	f.enqueue("q", 1, queue.Message{Delay: 2 * time.Second})

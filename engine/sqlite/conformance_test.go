@@ -13,7 +13,7 @@ import (
 // The race detector slows the driver, which is translated C, about eight times.
 // Such a run gets a fixed eighth of the cases.
 func TestConformance(t *testing.T) {
-	conformance.Run(t, conformance.Sampled(10, func(t *testing.T) conformance.Engine {
+	conformance.Run(t, conformance.Sampled(16, func(t *testing.T) conformance.Engine {
 		if testrun.RaceDetector() && !testrun.Exhaustive() && crc32.ChecksumIEEE([]byte(t.Name()))%8 != 0 {
 			t.Skip("run without the race detector")
 		}

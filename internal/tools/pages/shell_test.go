@@ -63,6 +63,9 @@ func TestShellBlocks(t *testing.T) {
 		if slices.ContainsFunc(p.blocks, block.isScript) {
 			t.Run(p.name, func(t *testing.T) {
 				testrun.Sample(t, 3)
+				if slices.ContainsFunc(p.blocks, block.isProgram) {
+					testrun.NeedFull(t, "builds a program")
+				}
 				check(t, runScript(t, bin, p))
 			})
 		}

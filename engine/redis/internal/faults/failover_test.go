@@ -48,6 +48,7 @@ func (l *load) freeze(g *redistest.Group) {
 }
 
 func needGroup(t *testing.T) {
+	testrun.NeedFull(t, "starts five or six servers")
 	if testing.Short() || testrun.RaceDetector() && !testrun.Exhaustive() {
 		t.Skip("starts five or six servers")
 	}
@@ -66,9 +67,6 @@ func TestReplicatedFailover(t *testing.T) {
 	t.Parallel()
 	for _, topology := range []string{"sentinel", "cluster"} {
 		t.Run(topology, func(t *testing.T) {
-			if topology == "cluster" {
-				testrun.NeedFull(t, "starts a cluster")
-			}
 			g := startGroup(t, topology)
 			l := startLoad(t, restricted(g))
 			_, err := redis.Open(t.Context(), strings.Replace(restricted(g), "&replicas=2", "", 1), nil)
@@ -95,7 +93,6 @@ func TestReplicatedFailoverWithoutConfirmationLosesMessages(t *testing.T) {
 }
 
 func TestReplicatedSlotMigration(t *testing.T) {
-	testrun.NeedFull(t, "starts a cluster")
 	g := startGroup(t, "cluster")
 	for _, s := range g.Nodes {
 		s.Must(t, "CONFIG", "SET", "cluster-replica-no-failover", "yes")

@@ -142,7 +142,6 @@ func (l *load) restartAll(g *redistest.Group, handOver handover) {
 }
 
 func TestReplicatedRollingRestart(t *testing.T) {
-	testrun.NeedFull(t, "restarts every server")
 	t.Parallel()
 	for _, way := range []struct {
 		name     string

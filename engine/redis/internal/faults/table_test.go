@@ -128,7 +128,6 @@ func (x *site) outcome() (violations map[string][]string, exists bool) {
 
 // With replicas=1 the client would go on writing to the replaced primary.
 func TestReplicatedPartition(t *testing.T) {
-	testrun.NeedFull(t, "starts six servers")
 	needGroup(t)
 	redistest.InNetwork(t, func(network *redistest.Network) {
 		x := startSite(t, network, setting{replicas: 2})
