@@ -29,7 +29,8 @@ type Target struct {
 	follows  bool   // it was still failed when a descendant was about to be reprocessed
 }
 
-func (t Target) ref() queue.Ref {
+// Ref returns the generation that failed.
+func (t Target) Ref() queue.Ref {
 	return queue.Ref{Queue: t.Queue, ID: t.ID, Generation: t.failure.Generation}
 }
 
@@ -77,10 +78,10 @@ const (
 // Change returns the change that applies a to t.
 func (a Action) Change(t Target) queue.Change {
 	if a == Purge {
-		return queue.PurgeChange{Ref: t.ref(), Options: queue.PurgeOptions{Only: t.failure}}
+		return queue.PurgeChange{Ref: t.Ref(), Options: queue.PurgeOptions{Only: t.failure}}
 	}
 	o := queue.ReprocessOptions{Only: t.failure, WithoutChildren: t.WithoutChildren, FromStart: t.FromStart, Doubtful: t.AcceptDoubtful}
-	return queue.ReprocessChange{Ref: t.ref(), Options: o}
+	return queue.ReprocessChange{Ref: t.Ref(), Options: o}
 }
 
 // refusals are the errors that concern one message and not the whole store.
@@ -154,7 +155,7 @@ func markParents(ctx context.Context, s queue.Store, targets []Target, n int) er
 	for _, t := range targets[:n] {
 		for p := parents[t.parent]; p != nil; p = parents[p.parent] {
 			delete(parents, p.failure.Generation)
-			out, err := s.Outcome(ctx, p.ref())
+			out, err := s.Outcome(ctx, p.Ref())
 			if err != nil {
 				return err
 			}
@@ -167,7 +168,7 @@ func markParents(ctx context.Context, s queue.Store, targets []Target, n int) er
 // refusal returns err, or nil for a parent that came back with its last failed child.
 func (a Action) refusal(ctx context.Context, s queue.Store, t Target, err error) error {
 	if a == Reprocess && t.stage > 0 && errors.Is(err, queue.ErrNotFailed) {
-		out, err := s.Outcome(ctx, t.ref())
+		out, err := s.Outcome(ctx, t.Ref())
 		if err != nil || out.State.Live() || t.follows && out.State != queue.Failed {
 			return err
 		}

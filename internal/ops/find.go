@@ -102,6 +102,70 @@ func Failure(ctx context.Context, s queue.Store, ref queue.Ref) (queue.Entry, er
 	return queue.Entry{}, fmt.Errorf("%s/%s: %w", ref.Queue, ref.ID, queue.ErrNotFailed)
 }
 
+// recentFailures is how many of a queue's newest failures Failures always reads.
+const recentFailures = 100
+
+// Failures returns the failed generations of an ID, newest first and without their
+// payloads.
+//
+// No index has the failures of an ID, so it reads the newest failures of the queue
+// and those that [Find] returns. It stops there if they have one failure of the ID,
+// named after it, or if they have none and scanIfNone is false. It can then miss an
+// older failure that was given another name. Otherwise it scans the queue's failures.
+func Failures(ctx context.Context, s queue.Store, name, id string, scanIfNone bool) ([]queue.Entry, error) {
+	if err := rules.CheckID(id); err != nil {
+		return nil, err
+	}
+	p, err := s.List(ctx, name, queue.ListOptions{State: queue.Failed, Limit: recentFailures})
+	if err != nil {
+		return nil, err
+	}
+	failures := slices.DeleteFunc(p.Entries, func(e queue.Entry) bool { return e.ID != id })
+	if p.Next == "" {
+		return failures, nil
+	}
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
+	if err != nil {
+		return nil, err
+	}
+	found, err := Find(ctx, s, st, id)
+	if err != nil {
+		return nil, err
+	}
+	known := map[string]queue.Outcome{} // by generation
+	for _, e := range failures {
+		known[e.Generation] = outcomeOf(e)
+	}
+	for _, out := range found {
+		if out.Ref.ID == id && out.FailedName != "" {
+			known[out.Ref.Generation] = out
+		}
+	}
+	switch only := slices.Collect(maps.Values(known)); {
+	case len(only) == 0 && !scanIfNone:
+		return nil, nil
+	case len(only) == 1 && only[0].FailedName == id:
+		p, err := s.List(ctx, name, queue.ListOptions{ID: id, FailedName: id, Namespace: &only[0].Namespace})
+		return p.Entries, err
+	}
+	return scanFailures(ctx, s, name, id)
+}
+
+func scanFailures(ctx context.Context, s queue.Store, name, id string) (failures []queue.Entry, err error) {
+	o := queue.ListOptions{State: queue.Failed, ID: id}
+	for {
+		p, err := s.List(ctx, name, o)
+		if err != nil {
+			return nil, err
+		}
+		failures = append(failures, p.Entries...)
+		if p.Next == "" {
+			return failures, nil
+		}
+		o.After = p.Next
+	}
+}
+
 // Named returns the message that has a failed name, without its payload, or
 // queue.ErrNotFailed.
 func Named(ctx context.Context, s queue.Store, namespace, name string) (queue.Entry, error) {

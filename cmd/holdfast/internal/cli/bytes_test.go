@@ -63,17 +63,17 @@ func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
 			load := s.Run("load", "chat", "m", "--payload")
 			same("load", load.Out)
 			s.Must("fail", strings.TrimSuffix(load.Err, "\n"), "--error", "T01")
-			same("failed", s.Must("show", "m", "--payload"))
-			row("failed", s.Must("show", "m", "--json"))
+			same("failed", s.Must("show", "chat", "m", "--payload"))
+			row("failed", s.Must("show", "chat", "m", "--json"))
 
-			s.Must("reprocess", "m")
+			s.Must("reprocess", "chat", "m")
 			same("reprocessed", s.Must("show", "chat", "m", "--payload"))
 			for _, cap := range []string{"2", "1"} { // returned, then failed at the cap
 				claim = s.Run("claim", "chat", "--payload", "--lease", "none")
 				same("claim after requeue", claim.Out)
 				s.Must("retry", "--delay=0s", strings.TrimSuffix(claim.Err, "\n"), "--max-failures", cap)
 			}
-			same("failed at the cap", s.Must("show", "m", "--payload"))
+			same("failed at the cap", s.Must("show", "chat", "m", "--payload"))
 			s.Must("reprocess", "--all")
 			claim = s.Run("claim", "chat", "--payload", "--lease", "none")
 			s.Must("reap", "--receipt", strings.TrimSuffix(claim.Err, "\n"))
@@ -124,7 +124,7 @@ func TestTextOutputEscapesControlCharacters(t *testing.T) {
 	s.Must("enqueue", "chat", "\"\u009b2J\"", "--id", "m")
 	claim := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json"))
 	s.Must("fail", claim.Receipt, "--error", "\x1b[2J\ngone")
-	for _, out := range []string{s.Must("ls", "--state", "failed"), s.Must("show", "m")} {
+	for _, out := range []string{s.Must("ls", "--state", "failed"), s.Must("show", "chat", "m")} {
 		if strings.ContainsAny(out, "\x1b\u009b") {
 			t.Errorf("%q carries a control sequence", out)
 		}

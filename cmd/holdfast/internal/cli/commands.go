@@ -71,7 +71,7 @@ var synonyms = map[string][]string{
 	"set":       {"limit", "configure", "config"},
 	"show":      {"history", "attempts"},
 	"serve":     {"dashboard", "ui", "web"},
-	"failures":  {"failed", "dlq"},
+	"failures":  {"dlq"},
 	"reprocess": {"requeue", "replay", "redrive"},
 	"periodic":  {"cron", "schedule"},
 	"collect":   {"gc"},

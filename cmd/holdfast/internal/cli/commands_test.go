@@ -112,14 +112,15 @@ func TestFailedMessages(t *testing.T) {
 	if got := s.Must("ls", "--state", "failed", "other", "--json"); got != "" {
 		t.Errorf("ls --state failed of another queue: %q", got)
 	}
-	if got := s.Must("show", "m-2"); !strings.Contains(got, "again") {
+	if got := s.Must("show", "chat", "m"); !strings.Contains(got, "again") {
 		t.Errorf("show: %q", got)
 	}
-	purge := s.Run("purge", "nobody", "m", "-2", "--json")
+	purge := s.Run("purge", "chat", "nobody", "m", "-2", "--json")
 	if purge.Code != clierr.ExitUsage { // -2 reads as a flag
 		t.Errorf("purge: %+v", purge)
 	}
-	purge = s.Run("purge", "--json", "--", "nobody", "m", "-2")
+	s.Must("purge", "--failed-name", "m")
+	purge = s.Run("purge", "--json", "--", "chat", "nobody", "m", "-2")
 	if purge.Code != clierr.ExitNothing || len(clitest.Lines(purge.Out)) != 1 || len(clitest.Lines(purge.Err)) != 2 { // -2 is not m-2
 		t.Errorf("purge: exit %d, %q, %q", purge.Code, purge.Out, purge.Err)
 	}

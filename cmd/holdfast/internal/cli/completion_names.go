@@ -28,7 +28,7 @@ const maxCompletions = 200
 type completionInput struct {
 	args      []string // the preceding operands
 	word      string   // the partial word
-	namespace string   // the value of --namespace
+	namespace *string  // the value of --namespace, if given
 }
 
 // A nameSource looks up the names that begin with a word.
@@ -55,13 +55,13 @@ var operandSpecs = map[string]operandSpec{
 	"status": {[]nameSource{queueNames}, true}, "health": {[]nameSource{queueNames}, true}, "reap": {[]nameSource{queueNames}, true},
 	"failures": {sources: []nameSource{queueNames}},
 	"groups":   {sources: []nameSource{queueNames}},
-	"purge":    {[]nameSource{failedNames}, true}, "reprocess": {[]nameSource{failedNames}, true},
+	"purge":    {[]nameSource{queueNames, idsIn(queue.Failed)}, true}, "reprocess": {[]nameSource{queueNames, idsIn(queue.Failed)}, true},
 }
 
 // flagNames lists flags that are completed from the store. flagValues lists
 // flags with fixed values.
 var (
-	flagNames  = map[string]nameSource{"queue": queueNames, "namespace": namespaces}
+	flagNames  = map[string]nameSource{"queue": queueNames, "namespace": namespaces, "failed-name": failedNames}
 	flagValues = map[string][]string{
 		"state":         {"live", "pending", "ready", "scheduled", "blocked", "processing", "finished", "completed", "failed", "cancelled", "expired"},
 		"on-dead-owner": {"stop", "recover"},
@@ -112,8 +112,8 @@ func complete(sess *session.Session, o operandSpec) cobra.CompletionFunc {
 			return nil, done
 		}
 		t := completionInput{args: args, word: word}
-		if flag := cmd.Flags().Lookup("namespace"); flag != nil {
-			t.namespace = flag.Value.String()
+		if flag := cmd.Flags().Lookup("namespace"); flag != nil && flag.Changed {
+			t.namespace = new(flag.Value.String())
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), sess.CompletionTimeout)
 		defer cancel()
@@ -167,7 +167,8 @@ func idsIn(state queue.State) nameSource {
 
 func failedNames(ctx context.Context, s session.Store, t completionInput) ([]string, error) {
 	return namesWithPrefix(t.word, func(e queue.Entry) string { return e.FailedName }, func(o queue.ListOptions) (queue.Page, error) {
-		o.Namespace = &t.namespace
+		o.State = queue.Failed
+		o.Namespace = t.namespace
 		return s.List(ctx, "", o)
 	})
 }

@@ -27,6 +27,7 @@ var glossary = map[string]struct {
 	"delay":         {"", "DURATION", "the message is due after this long", "in"},
 	"dry-run":       {"", "", "report without changing anything", "check"},
 	"error":         {"", "TEXT", "the error to record", "reason"},
+	"failed-name":   {"", "NAME", "select failed messages by their failed name", ""},
 	"file":          {"", "FILE", "read the input from a file", "input"},
 	"from":          {"", "URL DIR", "the source", "source"},
 	"generation":    {"", "GENERATION", "select one generation of an ID", ""},

@@ -37,6 +37,9 @@ func usageFromCobra(sess *session.Session, root *cobra.Command, err error) error
 	if rest, ok := strings.CutPrefix(first, `unknown command "`); ok {
 		name, _, _ := strings.Cut(rest, `" for `)
 		text := `unknown command "` + name + `"`
+		if name == "failed" {
+			return clierr.Usagef(`%s; list failed messages with "holdfast ls --state failed", or count them with "holdfast failures"`, text)
+		}
 		near := root.SuggestionsFor(name)
 		begun := slices.DeleteFunc(slices.Clone(near), func(s string) bool { return !strings.HasPrefix(s, name) && !slices.Contains(synonyms[s], name) })
 		if len(begun) > 0 {

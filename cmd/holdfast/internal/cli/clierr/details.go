@@ -31,6 +31,7 @@ func (f Details) CountsText() string {
 // suggested command and appear in the JSON output.
 type Details struct {
 	Queue, ID, Receipt string
+	Generation         string
 	FailedName         string
 	Namespace          string // empty means the default
 	Line               int    // NDJSON line number, from 1
@@ -71,6 +72,7 @@ func DetailsOf(err error) Details {
 		inner := DetailsOf(fe.err)
 		f.Queue = cmp.Or(inner.Queue, f.Queue)
 		f.ID = cmp.Or(inner.ID, f.ID)
+		f.Generation = cmp.Or(inner.Generation, f.Generation)
 		f.Receipt = cmp.Or(inner.Receipt, f.Receipt)
 		f.FailedName = cmp.Or(inner.FailedName, f.FailedName)
 		f.Namespace = cmp.Or(inner.Namespace, f.Namespace)

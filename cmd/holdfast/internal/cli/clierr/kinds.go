@@ -22,8 +22,9 @@ import (
 
 // A Kind maps a sentinel error to its stable JSON code, its exit code and a
 // suggested command, if any. Next is a template for Session.Suggest that may
-// also contain {command}, {dir} and the details {queue}, {id}, {name} and
-// {namespace}. If a detail is unknown, FallbackCommand is used instead.
+// also contain {command}, {dir} and the details {queue}, {id}, {generation},
+// {name} and {namespace}. If a required detail is unknown, FallbackCommand is
+// used instead.
 type Kind struct {
 	Err  error
 	Code string
@@ -65,7 +66,7 @@ var Kinds = []Kind{
 	{errNothing, "nothing", ExitNothing, FallbackCommand},
 	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} {store}"},
 	{ErrLive, "live", ExitNothing, "holdfast outcome {queue} {id} --wait {store}"},
-	{ErrFailed, "message_failed", ExitFailed, "holdfast show {name} --namespace {namespace} {store}"},
+	{ErrFailed, "message_failed", ExitFailed, "holdfast show {queue} {id} {store}"},
 	{ErrCancelled, "message_cancelled", ExitCancelled, ""},
 	{ErrExpired, "message_expired", ExitExpired, ""},
 	{ErrUnknown, "message_unknown", ExitUnknown, "holdfast set --queue {queue} {store}"},
@@ -123,15 +124,15 @@ var Kinds = []Kind{
 	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} {store}"},
 	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} {store}"},
 	{queue.ErrWaiting, "waiting", ExitRefused, "holdfast children {queue} {id} {store}"},
-	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast show {name} --namespace {namespace} {store}"},
+	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast show {queue} {id} {store}"},
 
 	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} {store}"},
 	{queue.ErrGone, "gone", ExitRefused, "holdfast status {queue} {store}"},
 
-	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast show {name} --namespace {namespace} {store}"},
+	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast ls --failed-name {name} --namespace {namespace} {store}"},
 	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast ls --state failed --namespace {namespace} {store}"},
-	{queue.ErrChildLost, "child_lost", ExitRefused, "holdfast reprocess {name} --namespace {namespace} --without-children {store}"},
-	{queue.ErrDoubtful, "doubtful", ExitRefused, "holdfast reprocess {name} --namespace {namespace} {store}"},
+	{queue.ErrChildLost, "child_lost", ExitRefused, "holdfast reprocess {queue} {id} --without-children --generation {generation} {store}"},
+	{queue.ErrDoubtful, "doubtful", ExitRefused, "holdfast reprocess {queue} {id} --generation {generation} {store}"},
 	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} {store}"},
 
 	// Errors from v1. The codes follow the npm package where it has one.

@@ -46,7 +46,7 @@ choose another with --as.`,
 				name, err := s.Fail(ctx, r, queue.FailOptions{Error: cause, As: as})
 				name, err = ops.Result(ctx, s, name, err)
 				if errors.Is(err, queue.ErrFailedExists) {
-					free := r.ID + "~" + r.Generation
+					free := r.ID[:min(len(r.ID), 64)] + "-" + r.Generation // --as must be a valid ID
 					return nil, clierr.With(err, clierr.Details{
 						FailedName: cmp.Or(as, r.ID), Namespace: inspect.NamespaceOf(ctx, s, r.Queue),
 						Run: sess.Repeat([]string{r.String()}, "as", free),

@@ -161,7 +161,7 @@ func TestReapFailsAtMaxExpiries(t *testing.T) {
 	if want := (reapedLine{"", "chat", "m", "failed", "deadline", 1, 1, name}); len(reaped) != 1 || reaped[0] != want {
 		t.Errorf("got %+v, want %+v", reaped, want)
 	}
-	if e := clitest.Decode[map[string]any](t, s.Must("show", name, "--json")); e["expiries"] != 1.0 || e["id"] != "m" {
+	if e := clitest.Decode[map[string]any](t, s.Must("ls", "--failed-name", name, "--json")); e["expiries"] != 1.0 || e["id"] != "m" {
 		t.Errorf("%v", e)
 	}
 }

@@ -46,7 +46,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 		t.Fatalf("failed: %q", rows)
 	}
 	name := clitest.Decode[display.EntryLine](t, rows[0]).FailedName // newest first
-	if got := s.Must("reprocess", name, "--json"); got != fmt.Sprintf(`{"failed_name":"%s","queue":"chat","id":"m","result":"reprocessed"}`+"\n", name) {
+	if got := s.Must("reprocess", "--failed-name", name, "--json"); got != fmt.Sprintf(`{"failed_name":"%s","queue":"chat","id":"m","result":"reprocessed"}`+"\n", name) {
 		t.Errorf("reprocess: %s", got)
 	}
 	if e := s.Entry("chat"); e.Uncounted != 3 || e.Attempts != 3 || e.Error != "no answer 3" || e.Returned != "reprocessed" || e.State != "ready" {
@@ -56,7 +56,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 		t.Errorf("show: %q", text)
 	}
 	// The other m stays failed while this one is live.
-	got := s.Refused(clierr.ExitRefused, "in_flight", "reprocess", "m")
+	got := s.Refused(clierr.ExitRefused, "in_flight", "reprocess", "chat", "m")
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Run != "holdfast show chat m --dir "+s.Dir || l.Name != "m" {
 		t.Errorf("processing: %+v", l)
 	}

@@ -90,7 +90,7 @@ func TestRemedies(t *testing.T) {
 		f.copy(clierr.ExitRefused, f.from+": message mail/"+id, "--all-stopped")
 		f.Must("status", "--store", f.to) // not left closed
 		f.Run("load", "mail", id)
-		f.Must("purge", id)
+		f.Must("purge", "mail", id)
 		f.copy(0, "0 pending", "--all-stopped")
 	})
 	t.Run("open import", func(t *testing.T) {

@@ -83,7 +83,7 @@ func TestImport(t *testing.T) {
 	if len(ids) != 4 { // the newer ones of half and both wait
 		t.Errorf("claimed %v", ids)
 	}
-	if got := s.Must("show", "bad", "--payload"); got != `"bad"` {
+	if got := s.Must("show", "mail", "bad", "--payload"); got != `"bad"` {
 		t.Errorf("failed: %q", got)
 	}
 	s.Refused(clierr.ExitRefused, "closed_source", append(flags, stopped)...)

@@ -13,14 +13,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/wire"
+	"example.com/holdfast/queue"
 )
 
 // FailuresCommand returns the failures command.
 func FailuresCommand(sess *session.Session) *cobra.Command {
-	var f filterFlags
+	var f inspect.FilterFlags
 	cmd := &cobra.Command{
 		Use:   "failures [QUEUE]",
 		Short: "Count failed messages by error pattern",
@@ -33,7 +35,7 @@ Pass a pattern's ID to the --pattern flag of ls, reprocess or purge.`,
   holdfast failures mail --match smtp`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			filter, err := f.filter(cmd, args)
+			filter, err := f.Filter(cmd, queue.Failed, args)
 			if err != nil {
 				return err
 			}
@@ -55,7 +57,7 @@ Pass a pattern's ID to the --pattern flag of ls, reprocess or purge.`,
 			})
 		},
 	}
-	f.add(cmd)
+	f.Add(cmd)
 	return cmd
 }
 

@@ -3,6 +3,7 @@
 package deadletter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,22 +12,23 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/queue"
 )
 
-const selectionHelp = `Give IDs, a filter such as --match, --pattern or --group, or --all. Without a
-QUEUE, each ID is a NAME from "holdfast ls --state failed", in the default
-namespace unless you give --namespace. For a generated ID, the last 8 characters
-are enough; --match ignores such IDs if its text is shorter. Exits with 1 if
-nothing matches.`
+const selectionHelp = `Give a QUEUE and IDs. If an ID has failed more than once, choose a failure with
+--generation. Or give --all or a filter, such as --match, --pattern or --group,
+with or without a QUEUE. For a generated ID, the last 8 characters are enough;
+--match ignores such IDs if its text is shorter. Exits with 1 if nothing
+matches.`
 
 // ReprocessCommand returns the reprocess command.
 func ReprocessCommand(sess *session.Session) *cobra.Command {
-	b := &bulk{sess: sess, action: ops.Reprocess, verb: "reprocessed", format: "reprocessed %s: %s %s is pending\n"}
+	b := &bulk{sess: sess, action: ops.Reprocess, verb: "reprocessed"}
 	cmd := b.command(&cobra.Command{
-		Use:   "reprocess [QUEUE] {ID... | --match TEXT | --pattern ID | --all}",
+		Use:   "reprocess {QUEUE ID... | [QUEUE] FILTER... | [QUEUE] --all}",
 		Short: "Return failed messages to their queues",
 		Long: `Return failed messages to their original positions in their queues, and reset
 their failure counts. A message stays failed if another with its ID has been
@@ -51,12 +53,12 @@ and --all skip the messages that "holdfast salvage" has marked as doubtful.
 // PurgeCommand returns the purge command.
 func PurgeCommand(sess *session.Session) *cobra.Command {
 	var yes bool
-	b := &bulk{sess: sess, action: ops.Purge, verb: "purged", format: "purged %[1]s\n"}
+	b := &bulk{sess: sess, action: ops.Purge, verb: "purged"}
 	b.confirm = func(n int) bool {
 		return yes || !sess.IsTerminal(sess.In) || sess.Confirm("permanently delete "+display.Plural(int64(n), "failed message")+"?")
 	}
 	cmd := b.command(&cobra.Command{
-		Use:   "purge [QUEUE] {ID... | --match TEXT | --pattern ID | --all}",
+		Use:   "purge {QUEUE ID... | [QUEUE] FILTER... | [QUEUE] --all}",
 		Short: "Delete failed messages",
 		Long: `Delete failed messages permanently. On a terminal, a filter or --all asks for
 confirmation. Messages that fail after the question are kept.
@@ -74,16 +76,17 @@ type bulk struct {
 	sess    *session.Session
 	action  ops.Action
 	verb    string           // in the past tense
-	format  string           // of a result, given the failed name, queue and ID
 	confirm func(n int) bool // approves a selection by filter; may be nil
 
-	filterFlags
+	inspect.FilterFlags
+	generation           string
 	all, withoutChildren bool
 	fromStart            bool
 }
 
 func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
-	b.add(cmd)
+	b.Add(cmd)
+	inspect.GenerationFlag(cmd.Flags(), &b.generation)
 	cmd.Flags().BoolVar(&b.all, "all", false, "select all failed messages")
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -91,21 +94,29 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 		named := !filtered && !b.all
 		queues := args
 		if named {
-			queues = nil
+			queues = args[:min(1, len(args))]
 		}
-		filter, err := b.filter(cmd, queues)
-		switch {
+		if named && cmd.Flags().Changed("queue") {
+			return clierr.Usagef("--queue requires a filter or --all; to name messages, give QUEUE ID...")
+		}
+		filter, err := b.Filter(cmd, queue.Failed, queues)
+		switch err := cmp.Or(err, session.NotEmpty(cmd.Flags(), "generation")); {
 		case err != nil:
 			return err
-		case named && len(args) == 0, filtered && b.all:
-			return clierr.Usagef("give either IDs, a filter (--match, --pattern, --damaged, --group, --kind, --since, --until) or --all")
+		case named && len(args) < 2, filtered && b.all:
+			err := clierr.Usagef("give either a queue and IDs, a filter (such as --match, --pattern or --failed-name) or --all")
+			return clierr.With(err, clierr.Details{Run: b.sess.Suggest("holdfast ls --state failed {store}")})
+		case named && filter.Namespace != nil:
+			return clierr.Usagef("--namespace requires a filter, such as --failed-name, or --all; a queue and an ID need none")
+		case b.generation != "" && (!named || len(args) > 2):
+			return clierr.Usagef("--generation requires exactly one ID")
 		case b.withoutChildren && !named:
 			return clierr.Usagef("--without-children requires IDs; it cannot be combined with a filter or --all")
 		}
 		ctx := cmd.Context()
 		return b.sess.WithChange(ctx, func(s session.Store) error {
 			if named {
-				return b.applyNamed(ctx, s, args)
+				return b.applyNamed(ctx, s, args[0], args[1:])
 			}
 			targets, err := ops.Select(ctx, s, filter)
 			switch {
@@ -126,15 +137,15 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) error {
-	names, err := b.splitQueue(ctx, b.sess, s, args)
-	if err != nil {
-		return err
+func (b *bulk) applyNamed(ctx context.Context, s session.Store, name string, ids []string) error {
+	if similar := session.SimilarQueue(ctx, s, name); similar != "" {
+		err := clierr.Wrapf(queue.ErrNotFailed, "queue %s does not exist; did you mean %s?", name, similar)
+		return clierr.With(err, clierr.Details{Run: b.sess.Repeat(append([]string{similar}, ids...))})
 	}
 	var entries []queue.Entry
 	seen := map[queue.Ref]bool{}
-	for _, name := range names {
-		switch e, err := b.lookUp(ctx, b.sess, s, name); {
+	for _, id := range ids {
+		switch e, err := lookUp(ctx, b.sess, s, queue.Ref{Queue: name, ID: id, Generation: b.generation}); {
 		case clierr.Interrupted(err):
 			return err
 		case err != nil:
@@ -172,7 +183,9 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []ops.Target)
 				if errors.Is(refusal, queue.ErrChildLost) {
 					parents++
 				}
-				b.sess.Report(clierr.With(refusal, clierr.Details{Queue: t.Queue, ID: t.ID, FailedName: t.FailedName, Namespace: t.Namespace}))
+				b.sess.Report(clierr.With(refusal, clierr.Details{
+					Queue: t.Queue, ID: t.ID, Generation: t.Ref().Generation, FailedName: t.FailedName, Namespace: t.Namespace,
+				}))
 			default:
 				done++
 				b.print(t)
@@ -183,7 +196,7 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []ops.Target)
 		b.sess.Note("child_lost", "skipped %s whose required child expired, or was cancelled or purged", display.Plural(int64(parents), "parent"))
 	}
 	if doubtful > 0 {
-		b.sess.Note("doubtful", "skipped %s that may have been finished or replaced; to reprocess one, give its ID", display.Plural(int64(doubtful), "salvaged message"))
+		b.sess.Note("doubtful", "skipped %s that may have been finished or replaced; to reprocess one, give its queue and ID", display.Plural(int64(doubtful), "salvaged message"))
 	}
 	if gone > 0 {
 		b.sess.Report(clierr.Wrapf(queue.ErrNotFailed, "skipped %s that someone else reprocessed or purged first", display.Plural(int64(gone), "message")))
@@ -195,9 +208,9 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []ops.Target)
 }
 
 func (b *bulk) print(t ops.Target) {
-	b.sess.RecordChange(b.verb, t.FailedName)
+	b.sess.RecordChange(b.verb, t.Queue+" "+t.ID)
 	if !b.sess.JSON {
-		b.sess.Printf(b.format, t.FailedName, t.Queue, t.ID)
+		b.sess.Printf("%s %s %s\n", b.verb, t.Queue, t.ID)
 		return
 	}
 	b.sess.PrintJSON(struct {

@@ -41,7 +41,8 @@ func TestReprocessMatching(t *testing.T) {
 		"all":          {[]string{"--all"}, "m1 m2 m3 m4"},
 		"queue":        {[]string{"--all", "--queue", "mail"}, "m3"},
 		"match, queue": {[]string{"--match", "refused", "--queue", "chat"}, "m1"},
-		"names":        {[]string{"m2", "m1", "m2"}, "m1 m2"},
+		"failed name":  {[]string{"--failed-name", "renamed"}, "m4"},
+		"ids":          {[]string{"chat", "m2", "m1", "m2"}, "m1 m2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := clitest.NewStore(t)
@@ -65,6 +66,63 @@ func TestReprocessMatching(t *testing.T) {
 	}
 }
 
+// An operand is an ID in the given queue, whatever the failed names are.
+func TestOperandsAreQueueAndID(t *testing.T) {
+	for _, newer := range []int{0, 101} { // more than ops.Failures reads at first
+		s := clitest.NewStore(t)
+		fail := func(q, id string, flags ...string) string {
+			c := s.Claimed(q, id, "none")
+			s.Must(append([]string{"fail", c.Receipt, "--error", "x"}, flags...)...)
+			return c.Generation
+		}
+		fail("q", "plain")
+		fail("q", "bb", "--as", "cc")
+		fail("q", "cc", "--as", "bb")
+		repeated := map[string][]string{
+			"inv": {fail("q", "inv")},
+			"hid": {fail("q", "hid", "--as", "h1"), fail("q", "hid", "--as", "h2"), fail("q", "hid", "--as", "h3")},
+		}
+		for range 2 {
+			c := s.Claimed("q", "inv", "none")
+			s.Must("retry", c.Receipt, "--error", "x", "--max-failures", "1")
+			repeated["inv"] = append(repeated["inv"], c.Generation)
+		}
+		if newer > 0 {
+			s.MustFeed(strings.Repeat("1\n", newer), "enqueue", "q", "--ndjson")
+			args := []string{"fail", "--error", "x"}
+			for _, l := range clitest.Lines(s.Must("claim", "q", "-n", fmt.Sprint(newer), "--json")) {
+				args = append(args, clitest.Decode[clitest.ClaimLine](t, l).Receipt)
+			}
+			s.Must(args...)
+		}
+
+		s.Refused(clierr.ExitNothing, "not_failed", "purge", "billing", "plain")
+		s.Refused(clierr.ExitNothing, "not_failed", "purge", "q", "h1")
+		s.Refused(clierr.ExitUsage, "usage", "purge", "plain")
+		for _, id := range []string{"plain", "bb"} {
+			if e := clitest.Decode[map[string]any](t, s.Must("show", "q", id, "--json")); e["id"] != id {
+				t.Errorf("show %s: %+v", id, e)
+			}
+			if got := s.Must("purge", "q", id); got != "purged q "+id+"\n" {
+				t.Errorf("purge %s: %q", id, got)
+			}
+		}
+		for id, generations := range repeated {
+			for n := len(generations); n > 1; n-- {
+				shown := s.Must("show", "q", id)
+				refused := s.Refused(clierr.ExitUsage, "usage", "purge", "q", id).Err
+				for i, g := range generations {
+					if strings.Contains(shown, g) != (i < n) || strings.Contains(refused, g) != (i < n) {
+						t.Errorf("generation %s, with %d left:\n%s%s", g, n, shown, refused)
+					}
+				}
+				s.Must("purge", "q", id, "--generation", generations[n-1])
+			}
+			s.Must("purge", "q", id)
+		}
+	}
+}
+
 func TestReprocessContinuesAfterErrors(t *testing.T) {
 	s := clitest.NewStore(t)
 	failAll(s, [3]string{"chat", "m1", "x"}, [3]string{"chat", "m2", "x"}, [3]string{"chat", "m3", "x"})
@@ -73,12 +131,12 @@ func TestReprocessContinuesAfterErrors(t *testing.T) {
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Code != clierr.ExitRefused || len(clitest.Lines(got.Out)) != 2 || l.Code != "in_flight" || l.Name != "m2" || l.ID != "m2" || l.Queue != "chat" {
 		t.Errorf("%+v", got)
 	}
-	got = s.Run("reprocess", "nobody", "m2", "m.")
+	got = s.Run("reprocess", "chat", "nobody", "m2", "m.")
 	if got.Code != clierr.ExitUsage || len(clitest.Lines(got.Err)) != 3 { // the usage error determines the exit code
 		t.Errorf("%+v", got)
 	}
 	s.Must("ack", busy.Receipt)
-	if got := s.Must("reprocess", "m2"); got != "reprocessed m2: chat m2 is pending\n" {
+	if got := s.Must("reprocess", "chat", "m2"); got != "reprocessed chat m2\n" {
 		t.Errorf("%q", got)
 	}
 }
@@ -89,7 +147,7 @@ func TestReprocessKeepsPosition(t *testing.T) {
 	failAll(s, [3]string{"chat", "m", "x"})
 	s.Must("enqueue", "chat", `"other"`, "--id", "n")
 	s.Must("enqueue", "chat", `"newer"`, "--id", "m")
-	s.Must("reprocess", "m")
+	s.Must("reprocess", "chat", "m")
 	for _, want := range []string{`"m"`, `"other"`, `"newer"`} {
 		c := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json"))
 		if string(c.Payload) != want {
@@ -114,7 +172,7 @@ func TestFailedNamespaces(t *testing.T) {
 	}
 	// A name conflict reports the namespace.
 	got := s.Refused(clierr.ExitRefused, "failed_exists", "fail", s.Claimed("chat", "m", "none").Receipt, "--error", "x")
-	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Namespace != "bot/dead" || !strings.Contains(l.Run, " --as m~") {
+	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Namespace != "bot/dead" || !strings.Contains(l.Run, " --as m-") {
 		t.Errorf("%+v", l)
 	}
 	s.Must("clear", "chat", "--processing")
@@ -137,10 +195,10 @@ func TestFailedNamespaces(t *testing.T) {
 			t.Errorf("ls --state failed %q: got %s, want %s", try.args, got, try.want)
 		}
 	}
-	if got := s.Must("show", "m", "--namespace", "bot/dead"); !strings.Contains(got, "  namespace   bot/dead\n") || !strings.Contains(got, "apart") {
+	if got := s.Must("show", "chat", "m"); !strings.Contains(got, "  namespace   bot/dead\n") || !strings.Contains(got, "apart") {
 		t.Errorf("show: %q", got)
 	}
-	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitNothing, "not_failed", "show", "x", "--namespace", "bot/dead").Err); l.Run != "holdfast ls --state failed --namespace bot/dead --dir "+s.Dir {
+	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitNothing, "nothing", "purge", "--failed-name", "x", "--namespace", "bot/dead").Err); l.Run != "holdfast ls --state failed --namespace bot/dead --dir "+s.Dir {
 		t.Errorf("show: %+v", l)
 	}
 	s.Must("reprocess", "--all", "--namespace", "bot/dead")
@@ -148,9 +206,9 @@ func TestFailedNamespaces(t *testing.T) {
 		t.Errorf("left: %s", got)
 	}
 	s.Must("fail", s.Claim("chat", "m").Receipt, "--error", "again")
-	s.Must("reprocess", "m", "--namespace", "bot/dead")
+	s.Must("reprocess", "--failed-name", "m", "--namespace", "bot/dead")
 	s.Must("fail", s.Claim("chat", "m").Receipt, "--error", "again")
-	s.Must("purge", "m", "--namespace", "bot/dead")
+	s.Must("purge", "--failed-name", "m", "--namespace", "bot/dead")
 	if got := fmt.Sprint(causes()); got != "[common]" {
 		t.Errorf("left: %s", got)
 	}
@@ -176,14 +234,14 @@ func TestDamageInANamespace(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "damaged", command...).Err)
-		if l.Name != "m" || l.Namespace != "dead" || l.Run != "holdfast show m --namespace dead --dir "+s.Dir {
+		if l.Name != "m" || l.Namespace != "dead" || l.Run != "holdfast show chat m --dir "+s.Dir {
 			t.Errorf("%s: %+v", command[0], l)
 		}
 		// Once the payload is repaired, the message can be reprocessed.
 		if err := os.WriteFile(payloads[0], []byte(`"whole"`), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		s.Must("reprocess", "m", "--namespace", "dead")
+		s.Must("reprocess", "chat", "m")
 	}
 	s.Must("ack", s.Claim("chat", "m").Receipt)
 }
@@ -192,16 +250,16 @@ func TestLostRaceIsReportedOnce(t *testing.T) {
 	s := clitest.NewStore(t)
 	failAll(s, [3]string{"chat", "m1", "x"}, [3]string{"chat", "m2", "x"}, [3]string{"chat", "m3", "x"})
 	var out, stderr strings.Builder
-	b := &bulk{sess: session.New(nil, &out, &stderr), action: ops.Purge, format: "%[1]s"}
+	b := &bulk{sess: session.New(nil, &out, &stderr), action: ops.Purge, verb: "purged"}
 	err := session.Use(t.Context(), storeurl.Open, s.Dir, nil, func(store session.Store) error {
 		targets, err := ops.Select(t.Context(), store, ops.Filter{})
 		if err != nil {
 			return err
 		}
-		s.Must("reprocess", "m1", "m3")
+		s.Must("reprocess", "chat", "m1", "m3")
 		return b.apply(t.Context(), store, targets)
 	})
-	if err != nil || out.String() != "m2" || len(clitest.Lines(stderr.String())) != 1 || b.sess.ExitCode != clierr.ExitNothing {
+	if err != nil || out.String() != "purged chat m2\n" || len(clitest.Lines(stderr.String())) != 1 || b.sess.ExitCode != clierr.ExitNothing {
 		t.Errorf("purged %q with exit code %d, %v: %s", &out, b.sess.ExitCode, err, &stderr)
 	}
 }

@@ -60,7 +60,7 @@ func runNow(ctx context.Context, s session.Store, ref queue.Ref) (string, error)
 // eachMessage makes cmd call change for each ID and print its result.
 func eachMessage(sess *session.Session, verb string, change func(context.Context, session.Store, queue.Ref) (string, error), cmd *cobra.Command) *cobra.Command {
 	var generation string
-	generationFlag(cmd.Flags(), &generation)
+	GenerationFlag(cmd.Flags(), &generation)
 	cmd.Args = cobra.MinimumNArgs(2)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]

@@ -53,7 +53,7 @@ The list is available until the parent is completed, cancelled or purged.`,
 			})
 		},
 	}
-	generationFlag(cmd.Flags(), &ref.Generation)
+	GenerationFlag(cmd.Flags(), &ref.Generation)
 	cmd.Flags().BoolVar(&results, "result-only", false, "print only the results, as a JSON array with null for missing ones")
 	return cmd
 }

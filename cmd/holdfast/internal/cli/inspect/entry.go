@@ -17,18 +17,11 @@ const PageSize = 5000
 // EachLive visits a queue's live messages in enqueue order. An empty state
 // selects all of them.
 func EachLive(ctx context.Context, s session.Store, q string, state queue.State, visit func(queue.Entry)) error {
-	o := queue.ListOptions{Limit: PageSize, State: cmp.Or(state, queue.Live)}
-	return eachPage(&o, func() (queue.Page, error) { return s.List(ctx, q, o) }, func(p queue.Page) {
-		for _, e := range p.Entries {
-			visit(e)
-		}
-	})
+	return eachInState(ctx, s, q, cmp.Or(state, queue.Live), visit)
 }
 
-// eachFailed visits the failed messages of a queue and a namespace. An empty queue
-// or a nil namespace selects all.
-func eachFailed(ctx context.Context, s session.Store, q string, namespace *string, visit func(queue.Entry)) error {
-	o := queue.ListOptions{Limit: PageSize, State: queue.Failed, Namespace: namespace}
+func eachInState(ctx context.Context, s session.Store, q string, state queue.State, visit func(queue.Entry)) error {
+	o := queue.ListOptions{Limit: PageSize, State: state}
 	return eachPage(&o, func() (queue.Page, error) { return s.List(ctx, q, o) }, func(p queue.Page) {
 		for _, e := range p.Entries {
 			visit(e)
@@ -51,8 +44,9 @@ func eachPage(o *queue.ListOptions, get func() (queue.Page, error), visit func(q
 	}
 }
 
-// printEntry prints an entry with its payload.
-func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
+// printEntry prints an entry with its payload. several says that other generations
+// of its ID are printed too.
+func printEntry(sess *session.Session, e queue.Entry, confirmed, several bool) {
 	if sess.JSON {
 		sess.PrintJSONPayload(display.EntryLineOf(e, confirmed), e.Payload)
 		return
@@ -90,6 +84,8 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 		sess.PrintField("generation", "%s, sequence %d", e.Generation, e.Seq)
 		sess.PrintField("object", "%s", e.Location)
 		sess.PrintField("fence", "%d", e.Fence)
+	} else if several {
+		sess.PrintField("generation", "%s", e.Generation)
 	}
 	sess.PrintField("payload", "%s", display.Plural(int64(e.PayloadBytes), "byte"))
 	if len(e.Payload) > 0 {

@@ -13,15 +13,27 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// idText returns a message's ID, with its failed name and namespace unless they
+// are the default ones.
+func idText(e *queue.Entry) string {
+	var notes []string
+	if e.FailedName != "" && e.FailedName != e.ID {
+		notes = append(notes, "failed name "+e.FailedName)
+	}
+	if e.Namespace != "" {
+		notes = append(notes, "namespace "+e.Namespace)
+	}
+	if notes == nil {
+		return e.ID
+	}
+	return e.ID + " (" + strings.Join(notes, ", ") + ")"
+}
+
 func failedRow(e *queue.Entry) string {
 	if e == nil {
-		return "NAME\tQUEUE\tATTEMPTS\tBYTES\tFAILED\tERROR"
+		return "ID\tQUEUE\tATTEMPTS\tBYTES\tFAILED\tERROR"
 	}
-	name := e.FailedName
-	if e.Namespace != "" {
-		name += " (namespace " + e.Namespace + ")"
-	}
-	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", name, e.Queue, e.Attempts, e.PayloadBytes,
+	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", idText(e), e.Queue, e.Attempts, e.PayloadBytes,
 		display.Time(e.FailedAt), shortError(e.Error))
 }
 
@@ -29,7 +41,7 @@ func finishedRow(e *queue.Entry) string {
 	if e == nil {
 		return "ID\tQUEUE\tSTATE\tKIND\tATTEMPTS\tENDED\tLAST ERROR"
 	}
-	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", e.ID, e.Queue, e.State, cmp.Or(display.Printable(e.Kind), "-"),
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", idText(e), e.Queue, e.State, cmp.Or(display.Printable(e.Kind), "-"),
 		e.Attempts, display.Time(e.EndedAt), cmp.Or(shortError(e.Error), "-"))
 }
 

@@ -17,7 +17,6 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/ops"
-	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -53,25 +52,24 @@ receipt that you can pass to commands such as ack and release.`,
   holdfast ls --overdue`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			filter := ops.Filter{State: queue.State(state), Key: key}
-			if err := selected.Apply(cmd, &filter); err != nil {
+			filter, err := selected.Filter(cmd, queue.State(state), args)
+			if err != nil {
 				return err
 			}
+			filter.Key = key
 			ctx := cmd.Context()
-			if overdue && (page != pageFlags{} || filter != ops.Filter{}) {
+			if overdue && (page != pageFlags{} || filter != ops.Filter{Queue: filter.Queue}) {
 				return clierr.Usagef("--overdue cannot be combined with --limit, --after or a filter")
 			}
-			if len(args) > 0 {
-				filter.Queue = args[0]
-				if err := rules.CheckQueue(filter.Queue); err != nil {
-					return err
-				}
+			var queues []string
+			if filter.Queue != "" {
+				queues = []string{filter.Queue}
 			}
 			return clierr.With(sess.WithReadOnly(ctx, func(s session.Store) error {
 				if overdue {
-					return listOverdue(ctx, sess, s, args)
+					return listOverdue(ctx, sess, s, queues)
 				}
-				sess.WarnMisspelled(ctx, s, args...)
+				sess.WarnMisspelled(ctx, s, queues...)
 				row, err := rowOf(ctx, s, filter)
 				if err != nil {
 					return err
@@ -108,7 +106,7 @@ func liveRow(e *queue.Entry) string {
 	if e.State == queue.Failed && e.Error != "" {
 		state += ": " + display.TruncateRunes(shortError(e.Error), 30)
 	}
-	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", e.ID, display.Printable(state), cmp.Or(display.Printable(e.Key), "-"),
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", idText(e), display.Printable(state), cmp.Or(display.Printable(e.Key), "-"),
 		display.AttemptsText(*e), e.PayloadBytes, display.Time(e.EnqueuedAt), receipt)
 }
 
@@ -213,7 +211,7 @@ func printListing(ctx context.Context, sess *session.Session, s session.Store, f
 				sess.Tip("no messages")
 			}
 			if p.Hint != "" {
-				sess.Note("no_retention", "%s", p.Hint)
+				noteRetention(ctx, sess, s, filter.Queue, p.Hint)
 			}
 			return nil
 		}
@@ -221,6 +219,16 @@ func printListing(ctx context.Context, sess *session.Session, s session.Store, f
 			sess.Note("more", "there are more; run: %s", sess.Repeat(sess.Flags.Args(), "after", p.Next))
 			return nil
 		}
+	}
+}
+
+// noteRetention prints the store's advice to set a retention, unless the queue
+// does not exist.
+func noteRetention(ctx context.Context, sess *session.Session, s session.Store, name, hint string) {
+	if name == "" || !isUnknownQueue(ctx, s, name) {
+		sess.Note("no_retention", "%s", hint)
+	} else if sess.JSON || session.SimilarQueue(ctx, s, name) == "" { // otherwise WarnMisspelled has said so
+		sess.Note("unknown_queue", "queue %s does not exist", name)
 	}
 }
 

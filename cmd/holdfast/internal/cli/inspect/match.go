@@ -74,45 +74,27 @@ const (
 // abbreviation and calls do again.
 func WithID(ctx context.Context, sess *session.Session, s session.Store, how MatchMode, q, id string, do func(id string) error) error {
 	err := ExplainMissing(ctx, sess, s, queue.Ref{Queue: q, ID: id}, do(id))
-	missing := errors.Is(err, queue.ErrNotFound) || errors.Is(err, queue.ErrInvalid) && rules.CheckID(id) != nil
+	missing := errors.Is(err, queue.ErrNotFound) || errors.Is(err, queue.ErrNotFailed) ||
+		errors.Is(err, queue.ErrInvalid) && rules.CheckID(id) != nil
 	if explained := clierr.DetailsOf(err).Run != ""; !missing || explained || rules.CheckQueue(q) != nil || !how.allows(id) {
 		return clierr.With(err, clierr.Details{Queue: q, ID: id})
 	}
 	m := Matcher{Given: id}
-	listErr := EachLive(ctx, s, q, "", func(e queue.Entry) { m.Add(e.ID) })
+	var listErr error
+	if !errors.Is(err, queue.ErrNotFailed) { // otherwise only a failed message will do
+		listErr = EachLive(ctx, s, q, "", func(e queue.Entry) { m.Add(e.ID) })
+	}
 	if listErr == nil && len(m.matches) == 0 {
-		listErr = eachFailed(ctx, s, q, nil, func(e queue.Entry) { m.Add(e.ID) })
+		listErr = eachInState(ctx, s, q, queue.Failed, func(e queue.Entry) { m.Add(e.ID) })
 	}
 	if listErr != nil {
 		return listErr
 	}
-	name, matchErr := expandName(sess, &m, how, err, "ID")
+	name, matchErr := expandName(sess, &m, how, err)
 	if matchErr != nil {
 		return clierr.With(matchErr, clierr.Details{Queue: q})
 	}
 	return clierr.With(ExplainMissing(ctx, sess, s, queue.Ref{Queue: q, ID: name}, do(name)), clierr.Details{Queue: q, ID: name})
-}
-
-// WithFailed is like WithID for the name of a failed message.
-func WithFailed(ctx context.Context, sess *session.Session, s session.Store, how MatchMode, space, name string, do func(name string) error) error {
-	err := do(name)
-	if errors.Is(err, queue.ErrNotFailed) {
-		err = explainNotFailed(ctx, sess, s, name, err)
-	}
-	missing := errors.Is(err, queue.ErrNotFailed) || errors.Is(err, queue.ErrInvalid) && rules.CheckFailedName(name) != nil
-	if !missing || !how.allows(name) {
-		return clierr.With(err, clierr.Details{FailedName: name, Namespace: space})
-	}
-	m := Matcher{Given: name}
-	listErr := eachFailed(ctx, s, "", &space, func(e queue.Entry) { m.Add(e.FailedName) })
-	if listErr != nil {
-		return listErr
-	}
-	fit, matchErr := expandName(sess, &m, how, err, "failed name")
-	if matchErr != nil {
-		return clierr.With(matchErr, clierr.Details{Namespace: space, Run: sess.Suggest("holdfast ls --state failed --namespace %s {store}", space)})
-	}
-	return clierr.With(do(fit), clierr.Details{FailedName: fit, Namespace: space})
 }
 
 func (how MatchMode) allows(given string) bool {
@@ -120,11 +102,11 @@ func (how MatchMode) allows(given string) bool {
 }
 
 // expandName returns m's unique match, or the error first if there is none.
-func expandName(sess *session.Session, m *Matcher, how MatchMode, first error, what string) (string, error) {
+func expandName(sess *session.Session, m *Matcher, how MatchMode, first error) (string, error) {
 	if how == ForWrite && !slices.ContainsFunc(m.matches, isGeneratedID) {
 		return "", first
 	}
-	name, err := m.Unique(what)
+	name, err := m.Unique("ID")
 	switch {
 	case errors.Is(err, ErrNoMatch):
 		return "", first
@@ -132,7 +114,7 @@ func expandName(sess *session.Session, m *Matcher, how MatchMode, first error, w
 		return "", err
 	}
 	if how == ForRead && name != m.Given && !sess.JSON {
-		sess.Note("short", "showing %s, the only %s that matches %q", name, what, m.Given)
+		sess.Note("short", "showing %s, the only ID that matches %q", name, m.Given)
 	}
 	return name, nil
 }

@@ -66,17 +66,17 @@ func TestMutationsRequireFullNames(t *testing.T) {
 		s.Must("fail", c.Receipt, "--error", "x")
 	}
 	for _, given := range []string{"job1", "10", "a-long-name", "ong-name-1", generated[:7]} {
-		s.Refused(clierr.ExitNothing, "not_failed", "purge", given)
+		s.Refused(clierr.ExitNothing, "not_failed", "purge", "chat", given)
 	}
-	if got := s.Run("show", "job1"); got.Code != 0 || !strings.Contains(got.Err, "job10") {
+	if got := s.Run("show", "chat", "job1"); got.Code != 0 || !strings.Contains(got.Err, "job10") {
 		t.Errorf("show: %+v", got)
 	}
 	s.Must("enqueue", "chat", "1", "--id", "job11")
 	s.Must("fail", clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", "job11", "--json")).Receipt, "--error", "x")
-	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitUsage, "usage", "show", "job1").Err); l.Run != "holdfast ls --state failed --dir "+s.Dir {
+	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitUsage, "usage", "show", "chat", "job1").Err); l.Run != "holdfast ls chat --dir "+s.Dir {
 		t.Errorf("ambiguous: %+v", l)
 	}
-	if got := s.Must("purge", generated[len(generated)-8:]); got != "purged "+generated+"\n" {
+	if got := s.Must("purge", "chat", generated[len(generated)-8:]); got != "purged chat "+generated+"\n" {
 		t.Errorf("purge by 8 characters of a generated ID: %q", got)
 	}
 	if got := clitest.Lines(s.Must("ls", "--state", "failed", "--json")); len(got) != 3 {

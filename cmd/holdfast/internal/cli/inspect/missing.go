@@ -5,7 +5,6 @@ package inspect
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -15,13 +14,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Find looks up an exact ID or failed name in the given queues, or in all.
+// Find looks up an exact ID in the given queues, or in all.
 func Find(ctx context.Context, s session.Store, id string, queues ...string) ([]queue.Outcome, error) {
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: queues})
 	if err != nil {
 		return nil, err
 	}
-	return ops.Find(ctx, s, st, id)
+	found, err := ops.Find(ctx, s, st, id)
+	return slices.DeleteFunc(found, func(o queue.Outcome) bool { return o.Ref.ID != id }), err
 }
 
 // Redirect rewords err, the refusal of a message that is in the wrong state for
@@ -52,7 +52,9 @@ func Redirect(sess *session.Session, out queue.Outcome, err error) error {
 	run := sess.Suggest("holdfast "+command+" %s %s {store}", q, id)
 	if out.FailedName != "" {
 		state = "has failed"
-		run = sess.Suggest("holdfast "+command+" %s --namespace %s {store}", out.FailedName, out.Namespace)
+		if command != "show" { // the ID may have other failures
+			run = sess.Suggest("holdfast "+command+" %s %s --generation %s {store}", q, id, out.Ref.Generation)
+		}
 		if out.FailedName != id {
 			state += " as " + out.FailedName
 		}
@@ -67,9 +69,10 @@ func Redirect(sess *session.Session, out queue.Outcome, err error) error {
 }
 
 // ExplainMissing adds a suggested command to queue.ErrNotFound if the message
-// has finished or its queue's name looks misspelled.
+// has finished or its queue's name looks misspelled. Otherwise it says whether the
+// queue does not exist or retains nothing.
 func ExplainMissing(ctx context.Context, sess *session.Session, s session.Store, ref queue.Ref, err error) error {
-	if !errors.Is(err, queue.ErrNotFound) {
+	if !errors.Is(err, queue.ErrNotFound) || clierr.DetailsOf(err).Run != "" {
 		return err
 	}
 	found, _ := Find(ctx, s, ref.ID, ref.Queue) // err is right without a hint
@@ -80,20 +83,20 @@ func ExplainMissing(ctx context.Context, sess *session.Session, s session.Store,
 		return clierr.With(clierr.Wrapf(err, "queue %s does not exist; did you mean %s?", ref.Queue, similar),
 			clierr.Details{Run: sess.Suggest("holdfast show %s %s {store}", similar, ref.ID)})
 	}
+	if isUnknownQueue(ctx, s, ref.Queue) {
+		return clierr.Wrapf(err, "queue %s does not exist", ref.Queue)
+	}
+	if len(found) == 0 {
+		// The error of Show mentions a missing retention.
+		if _, showErr := s.Show(ctx, ref); errors.Is(showErr, queue.ErrNotFound) {
+			return clierr.Wrapf(err, "%v", showErr)
+		}
+	}
 	return err
 }
 
-// explainNotFailed adds a suggested command to queue.ErrNotFailed if name is a
-// queue, or a message in another state or namespace.
-func explainNotFailed(ctx context.Context, sess *session.Session, s session.Store, name string, err error) error {
-	st, _ := s.Status(ctx, queue.StatusOptions{}) // err is right without a hint
-	found, _ := ops.Find(ctx, s, st, name)
-	if i := slices.IndexFunc(found, func(o queue.Outcome) bool { return o.FailedName != "" }); len(found) > 0 {
-		return fmt.Errorf("%v; %w", err, Redirect(sess, found[max(i, 0)], err))
-	}
-	if _, ok := st.Queues[name]; ok {
-		return clierr.With(clierr.Wrapf(err, "%s is a queue, not a failed message; add the ID, a filter or --all", name),
-			clierr.Details{Run: sess.Suggest("holdfast ls %s --state failed {store}", name)})
-	}
-	return err
+// isUnknownQueue reports whether a queue does not exist. It is false on error.
+func isUnknownQueue(ctx context.Context, s session.Store, name string) bool {
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
+	return err == nil && st.Queues[name] == queue.QueueStatus{}
 }

@@ -27,8 +27,9 @@ type OutcomeQuery struct {
 	ResultOnly bool // has no effect with --json
 }
 
-func generationFlag(flags *pflag.FlagSet, generation *string) {
-	flags.StringVar(generation, "generation", "", "select one `GENERATION` of the ID, as printed by enqueue --json")
+// GenerationFlag defines --generation.
+func GenerationFlag(flags *pflag.FlagSet, generation *string) {
+	flags.StringVar(generation, "generation", "", "select one `GENERATION` of the ID, as printed by show --verbose or enqueue --json")
 }
 
 // OutcomeCommand returns the outcome command.
@@ -68,7 +69,7 @@ for example because a stalled writer holds a file store's lock.`,
 		},
 	}
 	flags := cmd.Flags()
-	generationFlag(flags, &q.Generation)
+	GenerationFlag(flags, &q.Generation)
 	flags.BoolVar(&q.ResultOnly, "result-only", false, "print only the result, unless --json is given")
 	flags.BoolVar(&wait, "wait", false, "wait for the message to finish")
 	flags.StringVar(&timeout, "timeout", "none", "with --wait, give up after this `DURATION`")

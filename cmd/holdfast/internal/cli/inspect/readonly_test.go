@@ -26,7 +26,7 @@ import (
 var readCommands = [][]string{
 	{"status"}, {"status", "chat", "--json"}, {"ls", "chat"}, {"ls", "chat", "--json"},
 	{"show", "chat", "m"}, {"show", "chat", "m", "--payload"}, {"peek", "chat", "-n", "5"},
-	{"ls", "--state", "failed"}, {"show", "bad"}, {"show", "bad", "--payload"},
+	{"ls", "--state", "failed"}, {"show", "chat", "bad"}, {"show", "chat", "bad", "--payload"},
 	{"verify"}, {"verify", "--json"}, {"collect", "--dry-run"}, {"status", "--orphans"}, {"set"}, {"set", "--queue", "chat"}, {"cursor", "chat"},
 	{"ls", "--overdue"}, {"ls", "--state", "failed", "chat"}, {"wait", "done"}, {"outcome", "done", "m", "--wait"},
 	{"outcome", "done", "m"}, {"children", "chat", "m"}, {"periodic", "ls"}, {"health"},
@@ -91,7 +91,7 @@ func TestReadsNeedNoWritePermission(t *testing.T) {
 	os.Chmod(base, 0o755)
 	chmod(0)
 	defer chmod(0o200)
-	for _, args := range [][]string{{"status", "--json"}, {"health"}, {"ls", "chat"}, {"show", "chat", "m", "--payload"}, {"show", "bad"}, {"verify"}, {"cursor", "chat"}, {"wait", "other"}} {
+	for _, args := range [][]string{{"status", "--json"}, {"health"}, {"ls", "chat"}, {"show", "chat", "m", "--payload"}, {"show", "chat", "bad"}, {"verify"}, {"cursor", "chat"}, {"wait", "other"}} {
 		cmd := exec.Command(command, append([]string{"--dir", s.Dir}, args...)...)
 		cmd.Env = append(os.Environ(), clitest.AsCommand+"=1")
 		cmd.SysProcAttr = attr

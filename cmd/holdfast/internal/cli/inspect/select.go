@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/queue"
 )
 
 // SelectFlags selects messages by group, by kind and by the time at which they ended.
@@ -47,9 +48,10 @@ func (f SelectFlags) Apply(cmd *cobra.Command, filter *ops.Filter) (err error) {
 // FilterFlags adds the flags that search messages or select failed ones.
 type FilterFlags struct {
 	SelectFlags
-	Namespace      string
-	match, pattern string
-	damaged        bool
+	Namespace         string
+	queue, failedName string
+	match, pattern    string
+	damaged           bool
 }
 
 // Add defines the flags on cmd.
@@ -58,24 +60,33 @@ func (f *FilterFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.match, "match", "", "only messages with `TEXT` in the ID, failed name, key or error, ignoring case")
 	cmd.Flags().StringVar(&f.pattern, "pattern", "", "only failed messages with the error pattern `ID` from \"holdfast failures\"")
 	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "only messages that failed because of a damaged payload or checkpoint")
+	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
+	cmd.Flags().StringVar(&f.failedName, "failed-name", "", "only failed messages that are kept under this `NAME`")
 	cmd.Flags().StringVar(&f.Namespace, "namespace", "", "only failed messages in this `NAMESPACE`")
 }
 
-// Filters reports whether a flag other than --namespace is set.
-func (f FilterFlags) Filters() bool { return f != FilterFlags{Namespace: f.Namespace} }
+// Filters reports whether a flag other than --queue and --namespace is set.
+func (f FilterFlags) Filters() bool { return f != FilterFlags{Namespace: f.Namespace, queue: f.queue} }
 
-// Apply validates the flags and sets their fields in filter.
-func (f FilterFlags) Apply(cmd *cobra.Command, filter *ops.Filter) error {
-	if err := session.NotEmpty(cmd.Flags(), "match", "pattern"); err != nil {
-		return err
-	}
-	filter.Text = f.match
-	filter.Pattern = f.pattern
-	filter.Damaged = f.damaged
+// Filter validates the flags and the optional queue operand, and returns the filter
+// for the messages in a state.
+func (f FilterFlags) Filter(cmd *cobra.Command, state queue.State, operands []string) (ops.Filter, error) {
+	filter := ops.Filter{State: state, Queue: f.queue, Text: f.match, Pattern: f.pattern, Damaged: f.damaged, FailedName: f.failedName}
 	if cmd.Flags().Changed("namespace") {
 		filter.Namespace = &f.Namespace
 	}
-	return cmp.Or(f.SelectFlags.Apply(cmd, filter), rules.CheckNamespace(f.Namespace))
+	err := cmp.Or(session.NotEmpty(cmd.Flags(), "queue", "match", "pattern", "failed-name"), f.Apply(cmd, &filter), rules.CheckNamespace(f.Namespace))
+	switch {
+	case err != nil:
+		return filter, err
+	case len(operands) > 1, len(operands) == 1 && f.queue != "":
+		return filter, clierr.Usagef("a filter takes at most one queue and no IDs")
+	case len(operands) == 1:
+		filter.Queue = operands[0]
+	case f.queue == "":
+		return filter, nil
+	}
+	return filter, rules.CheckQueue(filter.Queue)
 }
 
 // parsePastTime parses a time, or a duration before now. Empty text is zero.

@@ -3,10 +3,10 @@
 package inspect
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,9 +22,9 @@ import (
 // ShowCommand returns the show command.
 func ShowCommand(sess *session.Session) *cobra.Command {
 	var payload bool
-	var selected showFlags
+	var generation string
 	cmd := &cobra.Command{
-		Use:   "show [QUEUE] ID",
+		Use:   "show QUEUE ID",
 		Short: "Show a message, its attempts and its payload",
 		Long: `Show a message in any state with its attempts, its error, and what a pending one
 is waiting for. You can shorten the ID of a live or failed one to any unique
@@ -32,8 +32,7 @@ prefix or suffix. Other messages are kept only for their retention; "holdfast
 outcome" has their results.
 
 If the ID was enqueued again while it was processing or after it failed, all
-generations are shown. Without a QUEUE, ID is a NAME from "holdfast ls --state
-failed".`,
+generations are shown.`,
 		Example: `  holdfast show mail welcome-42
   holdfast show mail welcome-42 --payload > payload.json`,
 		Args: cobra.RangeArgs(1, 2),
@@ -41,15 +40,19 @@ failed".`,
 			if payload && sess.JSON {
 				return clierr.Usagef("use --payload or --json, not both")
 			}
-			if len(args) == 2 {
-				if err := rules.CheckQueue(args[0]); err != nil {
-					return err
-				}
+			if len(args) == 1 {
+				return clierr.With(clierr.Usagef("give a queue and an ID"), clierr.Details{Run: sess.Suggest("holdfast ls --match %s {store}", args[0])})
 			}
-			selected.onlyFailed = cmd.Flags().Changed("namespace")
+			if err := rules.CheckQueue(args[0]); err != nil {
+				return err
+			}
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {
-				entries, err := selected.lookUp(ctx, sess, s, args)
+				var entries []queue.Entry
+				err := WithID(ctx, sess, s, ForRead, args[0], args[1], func(id string) (err error) {
+					entries, err = entriesOf(ctx, sess, s, queue.Ref{Queue: args[0], ID: id, Generation: generation})
+					return err
+				})
 				if err != nil {
 					return err
 				}
@@ -61,68 +64,40 @@ failed".`,
 		},
 	}
 	cmd.Flags().BoolVar(&payload, "payload", false, "print only the raw payload")
-	cmd.Flags().StringVar(&selected.generation, "generation", "", "show only this `GENERATION` of the ID")
-	cmd.Flags().StringVar(&selected.namespace, "namespace", "", "only a failed message in this `NAMESPACE`")
+	cmd.Flags().StringVar(&generation, "generation", "", "show only this `GENERATION` of the ID")
 	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "also show the generation, storage location and fence")
 	return cmd
 }
 
-// showFlags selects among the generations of an ID.
-type showFlags struct {
-	generation string // a prefix, a suffix or empty
-	namespace  string
-	onlyFailed bool // --namespace was given
-}
-
-func (f showFlags) selects(generation, failedName, namespace string) bool {
-	if f.onlyFailed && (failedName == "" || namespace != f.namespace) {
-		return false
-	}
-	return strings.HasPrefix(generation, f.generation) || strings.HasSuffix(generation, f.generation)
-}
-
-// lookUp returns the messages that the operands name, with their payloads.
-func (f showFlags) lookUp(ctx context.Context, sess *session.Session, s session.Store, args []string) (entries []queue.Entry, err error) {
-	if len(args) == 2 {
-		err = WithID(ctx, sess, s, ForRead, args[0], args[1], func(id string) (err error) {
-			entries, err = f.entriesOf(ctx, s, args[0], id)
-			return err
-		})
-		return entries, err
-	}
-	err = WithFailed(ctx, sess, s, ForRead, f.namespace, args[0], func(name string) error {
-		e, err := ops.Named(ctx, s, f.namespace, name)
-		if err != nil {
-			return err
-		}
-		if !f.selects(e.Generation, e.FailedName, e.Namespace) {
-			return clierr.Wrapf(queue.ErrNotFound, "%s has no generation %q", name, f.generation)
-		}
-		e, err = s.Show(ctx, e.Ref())
-		entries = []queue.Entry{e}
-		return err
-	})
-	return entries, err
-}
-
 // entriesOf returns the live generations of an ID in delivery order or, if there
-// are none, the one that ended last. Its failed generations follow.
-func (f showFlags) entriesOf(ctx context.Context, s session.Store, q, id string) ([]queue.Entry, error) {
-	found, err := Find(ctx, s, id, q)
+// are none, the one that ended last. Its failures follow, newest first.
+// ref.Generation may be a prefix or a suffix.
+func entriesOf(ctx context.Context, sess *session.Session, s session.Store, ref queue.Ref) ([]queue.Entry, error) {
+	found, err := Find(ctx, s, ref.ID, ref.Queue)
 	if err != nil {
 		return nil, err
 	}
+	found = slices.DeleteFunc(found, func(o queue.Outcome) bool { return o.State == queue.Failed })
 	if len(found) > 1 && found[1].State.Live() { // Find returns the newest first
 		found[0], found[1] = found[1], found[0]
 	}
+	failures, err := ops.Failures(ctx, s, ref.Queue, ref.ID, len(found) == 0)
+	if err != nil {
+		return nil, err
+	}
 	var refs []queue.Ref
 	for _, out := range found {
-		if f.selects(out.Ref.Generation, out.FailedName, out.Namespace) {
-			refs = append(refs, out.Ref)
-		}
+		refs = append(refs, out.Ref)
 	}
-	if refs == nil { // an earlier generation, or none
-		refs = append(refs, queue.Ref{Queue: q, ID: id, Generation: f.generation})
+	for _, e := range failures {
+		refs = append(refs, e.Ref())
+	}
+	known := len(refs) > 0
+	refs = slices.DeleteFunc(refs, func(r queue.Ref) bool {
+		return !strings.HasPrefix(r.Generation, ref.Generation) && !strings.HasSuffix(r.Generation, ref.Generation)
+	})
+	if len(refs) == 0 { // an earlier generation, or none
+		refs = append(refs, ref)
 	}
 	var entries []queue.Entry
 	var missing error
@@ -133,17 +108,30 @@ func (f showFlags) entriesOf(ctx context.Context, s session.Store, q, id string)
 			missing = err
 		case err != nil:
 			return nil, err
-		case f.selects(e.Generation, e.FailedName, e.Namespace):
+		default:
 			entries = append(entries, e)
 		}
 	}
 	switch {
 	case len(entries) > 0:
 		return entries, nil
-	case f.generation != "" && len(found) > 0:
-		return nil, clierr.Wrapf(queue.ErrNotFound, "%s %s has no generation %q", q, id, f.generation)
+	case ref.Generation != "" && known:
+		return nil, clierr.With(clierr.Wrapf(queue.ErrNotFound, "%s %s has no generation %q", ref.Queue, ref.ID, ref.Generation),
+			clierr.Details{Run: sess.Suggest("holdfast show %s %s --verbose {store}", ref.Queue, ref.ID)})
 	}
-	return nil, cmp.Or(missing, clierr.Wrapf(queue.ErrNotFound, "%s %s has not failed in namespace %q", q, id, f.namespace))
+	return nil, missing
+}
+
+// Generations lists the generations of the first few entries.
+func Generations(entries []queue.Entry) string {
+	var words []string
+	for _, e := range entries[:min(len(entries), maxCandidates)] {
+		words = append(words, e.Generation)
+	}
+	if len(entries) > maxCandidates {
+		words = append(words, "and more")
+	}
+	return strings.Join(words, " ")
 }
 
 // printPayload writes the raw payload of the first entry.
@@ -153,8 +141,10 @@ func printPayload(sess *session.Session, entries []queue.Entry) error {
 		return clierr.With(fmt.Errorf("%s/%s: %w: %s", e.Queue, e.ID, queue.ErrDamaged, reason), clierr.Details{Queue: e.Queue, ID: e.ID, FailedName: e.FailedName, Namespace: e.Namespace})
 	}
 	sess.Out.Write(entries[0].Payload)
-	if len(entries) > 1 {
+	if len(entries) == 2 {
 		sess.Note("generations", "%s has another generation; for its payload add --generation %s", entries[0].ID, entries[1].Generation)
+	} else if len(entries) > 2 {
+		sess.Note("generations", "%s has other generations; for a payload add --generation with one of: %s", entries[0].ID, Generations(entries[1:]))
 	}
 	return nil
 }
@@ -171,7 +161,7 @@ func printEntries(ctx context.Context, sess *session.Session, s session.Store, q
 		if !sess.JSON && e.State == queue.Ready && st.Queues[q].Importing {
 			e.State = importing
 		}
-		printEntry(sess, e, st.Confirmed)
+		printEntry(sess, e, st.Confirmed, len(entries) > 1 && entries[0].ID == entries[1].ID)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 
 // Suggest returns a command that a shell can run as printed:
 //
-//	sess.Suggest("holdfast show %s --namespace %s {store}", name, space)
+//	sess.Suggest("holdfast show %s %s --generation %s {store}", name, id, generation)
 //
 // Each %s takes a string or a []string and is quoted. After a long flag it is
 // that flag's value, and the flag is dropped if the value is empty. Any other %s
@@ -108,7 +108,7 @@ func (sess *Session) StoreFlags() string {
 	return flag + where
 }
 
-var detailName = regexp.MustCompile(`\{(dir|queue|id|name|namespace)\}`)
+var detailName = regexp.MustCompile(`\{(dir|queue|id|generation|name|namespace)\}`)
 
 // NextCommand returns the command to suggest for an error, or "".
 func (sess *Session) NextCommand(k clierr.Kind, f clierr.Details) string {
@@ -124,11 +124,12 @@ func (sess *Session) NextCommand(k clierr.Kind, f clierr.Details) string {
 		return ""
 	}
 	details := map[string]string{
-		"{dir}": cmp.Or(sess.Dir, "."), "{queue}": f.Queue, "{id}": f.ID, "{name}": f.FailedName, "{namespace}": f.Namespace,
+		"{dir}": cmp.Or(sess.Dir, "."), "{queue}": f.Queue, "{id}": f.ID, "{generation}": f.Generation,
+		"{name}": f.FailedName, "{namespace}": f.Namespace,
 	}
 	var values []any
 	for _, name := range detailName.FindAllString(k.Next, -1) {
-		if details[name] == "" && name != "{namespace}" {
+		if details[name] == "" && name != "{namespace}" && name != "{generation}" {
 			return sess.Suggest(clierr.FallbackCommand)
 		}
 		values = append(values, details[name])

@@ -73,10 +73,10 @@ func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.R
 }
 
 func (f *uncertainStore) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
-	if o.FailedName == "" || o.Namespace == nil {
+	if o.State != queue.Failed {
 		return f.FileStore.List(ctx, name, o)
 	}
-	return queue.Page{Entries: []queue.Entry{{FailedName: o.FailedName, Queue: "chat", ID: "m", Namespace: *o.Namespace}}}, nil
+	return queue.Page{Entries: []queue.Entry{{FailedName: "m", Queue: "chat", ID: "m"}}}, nil
 }
 
 func (f *uncertainStore) Pause(context.Context, string, queue.PauseOptions) error {
@@ -100,7 +100,7 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 		{"fail " + r + " --error x", "failed chat m as kept\n"},
 		{"reap", "reaped chat m:"},
 		{"reap --receipt " + r, "failed chat m:"},
-		{"reprocess m", "reprocessed m: chat m is pending\n"},
+		{"reprocess chat m", "reprocessed chat m\n"},
 		{"pause chat", "paused chat\n"},
 		{"set --queue chat failed_namespace=x rate=1/s", "failed_namespace=x\nretention=0s\nmax_pending=0\nconcurrency=0\nrate=1/1s\ngroup_concurrency=0\ngroup_rate=0\n"},
 		{"cancel chat m", "chat m: cancelling\n"},

@@ -29,9 +29,9 @@ type action struct {
 func (d action) question() string {
 	switch e := d.entry; d.verb {
 	case "reprocess":
-		return fmt.Sprintf("reprocess failed message %s in %s?", e.FailedName, e.Queue)
+		return fmt.Sprintf("reprocess failed message %s in %s?", e.ID, e.Queue)
 	case "purge":
-		return fmt.Sprintf("permanently delete failed message %s from %s?", e.FailedName, e.Queue)
+		return fmt.Sprintf("permanently delete failed message %s from %s?", e.ID, e.Queue)
 	case "requeue":
 		return fmt.Sprintf("requeue %s %s? Its worker will lose the lease.", e.Queue, e.ID)
 	case "pause":
@@ -57,7 +57,7 @@ func (l *liveStore) do(ctx context.Context, d action) (notice string, err error)
 	case err == nil:
 		return notice, nil
 	case errors.Is(err, queue.ErrChildLost):
-		run := l.sess.NextCommand(clierr.KindOf(err), clierr.Details{FailedName: d.entry.FailedName, Namespace: d.entry.Namespace})
+		run := l.sess.NextCommand(clierr.KindOf(err), clierr.Details{Queue: d.entry.Queue, ID: d.entry.ID, Generation: d.entry.Generation})
 		return "", fmt.Errorf("%w; to run the parent anyway: %s", queue.ErrChildLost, run)
 	case clierr.TimedOut(err):
 		_, who := l.sess.LockHolder(ctx)
@@ -86,13 +86,13 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	case err != nil:
 		return "", err
 	case now.Generation != e.Generation || !now.FailedAt.Equal(e.FailedAt):
-		return "", fmt.Errorf("failed message %s changed after it was displayed; select it again", e.FailedName)
+		return "", fmt.Errorf("failed message %s changed after it was displayed; select it again", e.ID)
 	case d.verb == "purge":
 		_, err := ops.Resolve(ctx, s, s.Purge(ctx, e.Ref()))
-		return "purged " + e.FailedName, err
+		return fmt.Sprintf("purged %s %s", e.Queue, e.ID), err
 	}
 	_, err = ops.Resolve(ctx, s, s.Reprocess(ctx, e.Ref()))
-	return fmt.Sprintf("reprocessed %s: %s %s is pending", e.FailedName, e.Queue, e.ID), err
+	return fmt.Sprintf("reprocessed %s %s", e.Queue, e.ID), err
 }
 
 // requeue reaps one claim regardless of its deadline.
@@ -105,7 +105,7 @@ func (d action) requeue(ctx context.Context, s session.Store) (string, error) {
 			notice = fmt.Sprintf("cancelled %s %s", r.Queue, r.ID)
 		}
 		if r.FailedName != "" {
-			notice = fmt.Sprintf("%s %s had too many lease expiries and is now failed message %s", r.Queue, r.ID, r.FailedName)
+			notice = fmt.Sprintf("%s %s had too many lease expiries and has failed", r.Queue, r.ID)
 		}
 	}
 	return notice, err

@@ -71,9 +71,9 @@ func TestTopActions(t *testing.T) {
 	b.press("3")
 	b.has("bad \\u001b")
 	b.press("/ b a c enter r y")
-	b.has("reprocessed back: mail back is pending")
+	b.has("reprocessed mail back")
 	b.press("esc d y")
-	b.has("purged gone")
+	b.has("purged mail gone")
 	b.has("no failed messages")
 	st := clitest.Decode[status.Line](t, s.Must("status", "--json"))
 	if q := st.Queues["chat"]; q.Ready != 2 || q.Paused || q.Counters.Reaped != 1 {
@@ -99,7 +99,7 @@ func TestTopActionsOnChangedTargets(t *testing.T) {
 	b.send(tickMsg{})
 	b.press("3 d")
 	b.has("[y/N]")
-	s.Must("purge", "m")
+	s.Must("purge", "chat", "m")
 	s.Must("fail", s.Claimed("chat", "m", "none").Receipt, "--error", "two")
 	b.press("y")
 	b.has("changed")
@@ -116,7 +116,7 @@ func TestTopDoesNotRunAParentWithALostChild(t *testing.T) {
 	b := topOn(t, newSession(s.Dir, nil))
 	b.press("3 r y")
 	b.has("--without-children")
-	s.Must("show", "p")
+	s.Must("show", "chat", "p")
 }
 
 // A refusingStore shows one of everything, and refuses every change.

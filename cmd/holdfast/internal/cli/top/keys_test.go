@@ -13,7 +13,7 @@ import (
 func TestTopKeys(t *testing.T) {
 	view := sampleSnapshot()
 	for i := range 50 {
-		view.Failed = append(view.Failed, queue.Entry{Queue: "chat", FailedName: fmt.Sprintf("m%02d", i), FailedAt: view.At, Error: "timeout"})
+		view.Failed = append(view.Failed, queue.Entry{Queue: "chat", ID: fmt.Sprintf("m%02d", i), FailedName: fmt.Sprintf("m%02d", i), FailedAt: view.At, Error: "timeout"})
 	}
 	b := newFixture(t, &fakeBackend{view: view}, 80, 24)
 	for _, try := range []struct{ keys, has, hasNot string }{

@@ -24,7 +24,7 @@ func TestTopAsksBeforeEveryAction(t *testing.T) {
 		{"down p", "resume mail? [y/N]", "resume mail"},
 		{"2 x", "chat a?", "requeue chat a"},
 		{"3 r", "c in chat?", "reprocess chat c c"},
-		{"3 down d", "d~g2 from mail?", "purge mail d d~g2"},
+		{"3 down d", "d from mail?", "purge mail d d~g2"},
 	} {
 		t.Run(try.performed, func(t *testing.T) {
 			store := &fakeBackend{view: sampleSnapshot()}
@@ -68,7 +68,7 @@ func TestTopActsOnTheConfirmedMessage(t *testing.T) {
 	store.view = sampleSnapshot()
 	store.view.Failed = store.view.Failed[1:]
 	b.send(tickMsg{})
-	b.has("> d~g2")
+	b.has("> d ")
 	b.press("y")
 	if len(store.performed) != 1 || store.performed[0] != "purge chat c c" {
 		t.Errorf("did %q", store.performed)
@@ -80,12 +80,12 @@ func TestTopCursorStaysOnItsRow(t *testing.T) {
 	store := &fakeBackend{view: sampleSnapshot()}
 	b := newFixture(t, store, 80, 24)
 	b.press("3 down")
-	b.has("> d~g2")
+	b.has("> d ")
 	again := sampleSnapshot()
 	again.Failed = slices.Insert(again.Failed, 0, queue.Entry{Queue: "chat", FailedName: "new", FailedAt: again.At})
 	store.view = again
 	b.send(tickMsg{})
-	b.has("> d~g2")
+	b.has("> d ")
 	b.press("enter")
 	b.has("name       d~g2")
 	again = sampleSnapshot()

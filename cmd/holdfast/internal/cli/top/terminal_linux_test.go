@@ -107,7 +107,7 @@ func TestTopInATerminal(t *testing.T) {
 			m.do("send-keys", "d")
 			m.wait("[y/N]")
 			m.do("send-keys", "y")
-			m.wait("purged bad", "no failed messages")
+			m.wait("purged mail bad", "no failed messages")
 			m.do("resize-window", "-x", "80", "-y", "24")
 			m.wait("filter")
 		}

@@ -46,7 +46,7 @@ func (m *model) deadline(e queue.Entry) string {
 }
 
 var failedColumns = []display.Column{
-	{Title: "NAME", MinWidth: 14, KeepEnd: true},
+	{Title: "ID", MinWidth: 14, KeepEnd: true},
 	{Title: "QUEUE", MinWidth: 10, KeepEnd: true, DropOrder: 1},
 	{Title: "FAILED", AlignRight: true},
 	{Title: "ATTEMPTS", AlignRight: true, DropOrder: 2},
@@ -54,7 +54,7 @@ var failedColumns = []display.Column{
 }
 
 func (m *model) failedRow(e queue.Entry) []string {
-	return []string{e.FailedName, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)) + " ago", display.Uint(e.Attempts), cmp.Or(errorSummary(e.Error), "-")}
+	return []string{e.ID, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)) + " ago", display.Uint(e.Attempts), cmp.Or(errorSummary(e.Error), "-")}
 }
 
 // errorSummary shortens an error for a table. The detail view shows the rest.

@@ -74,7 +74,7 @@ func TestTopKeepsTheEndOfNames(t *testing.T) {
 		b := newFixture(t, &fakeBackend{view: v}, width, 20)
 		b.has("-q1")
 		b.press("3")
-		b.has("-f000001")
+		b.has("-id000001")
 		b.press("2")
 		b.has("-id000001")
 		if width >= 60 {
