@@ -3,7 +3,6 @@
 package web_test
 
 import (
-	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -44,11 +43,4 @@ func send(h http.Handler, request string, headers ...string) *httptest.ResponseR
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	return w
-}
-
-// codeOf returns the error code in a response, if it has one.
-func codeOf(w *httptest.ResponseRecorder) string {
-	var body struct{ Code string }
-	_ = json.Unmarshal(w.Body.Bytes(), &body) // not every response is JSON
-	return body.Code
 }

@@ -52,6 +52,10 @@ func (m *Mount) ReadOnly() error {
 // ExhaustBacking simulates a full thin-provisioned disk: syncing newly allocated blocks
 // fails with ENOSPC. It preallocates the ext4 metadata and journal so that only
 // file data is affected.
+//
+// Use it with Ext4Aligned if the data matters. A smaller block can share a page of
+// the image with an older one, so that only the start of a write finds room, and
+// the loop driver reports such a short write as a success (seen on Linux 6.18).
 func (d *Device) ExhaustBacking() error {
 	end, err := d.journalEnd()
 	if err != nil {

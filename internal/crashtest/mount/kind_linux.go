@@ -38,6 +38,12 @@ const mib = 1 << 20
 // makeExt4 disables background inode table writes and root's reserved blocks.
 var makeExt4 = []string{"mkfs.ext4", "-q", "-F", "-m0", "-E", "lazy_itable_init=0,packed_meta_blocks=1"}
 
+// Ext4Aligned has blocks of 4 KiB, where Ext4 has blocks of 1 KiB.
+var Ext4Aligned = Kind{
+	Name: "ext4-aligned", Type: Ext4.Type, Size: Ext4.Size, Options: Ext4.Options,
+	Make: slices.Concat(makeExt4, []string{"-b", "4096"}),
+}
+
 // The supported filesystems. Commit intervals are longer than any test.
 var (
 	Ext4      = Kind{Name: "ext4", Type: "ext4", Size: 64 * mib, Make: makeExt4, Options: "data=ordered,commit=300"}

@@ -23,8 +23,8 @@ func expandFields(topic string) string {
 		"{error fields}":   func() string { return listFields(reflect.TypeFor[session.ErrorLine](), nil) },
 		"{note fields}":    func() string { return listFields(reflect.TypeFor[session.NoteLine](), nil) },
 	} {
-		if strings.Contains(topic, placeholder) {
-			topic = strings.Replace(topic, placeholder, list(), 1)
+		if before, after, found := strings.Cut(topic, placeholder); found {
+			topic = before + list() + after
 		}
 	}
 	return topic

@@ -229,7 +229,7 @@ func mustBeEmpty(t *testing.T, dir, name string) {
 // continues afterwards, and its commits survive a power loss.
 func TestTransientDeviceError(t *testing.T) {
 	testrun.NeedFull(t, "mounts filesystems")
-	storetest.OnFilesystems(t, []mount.Kind{mount.Ext4}, func(t *testing.T, k mount.Kind) {
+	storetest.OnFilesystems(t, []mount.Kind{mount.Ext4Aligned}, func(t *testing.T, k mount.Kind) {
 		for _, f := range storetest.SampleOf(killCasesNamed("enqueue", "ack", "claim")) {
 			t.Run(f.name, func(t *testing.T) {
 				template, base, next := prepared(t, f)

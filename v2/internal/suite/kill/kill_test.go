@@ -285,7 +285,7 @@ var killCases = []killCase{
 		{Op: history.Load, Queue: "mail", IDs: []string{"m4"}, Holder: "gone", Lease: time.Hour},
 		{Op: history.Die, Holder: "gone"},
 	}, step: history.Step{Op: history.Reap}, afterOnly: true},
-	{name: "reprocess", before: []history.Step{{Op: history.Fail}}, step: history.Step{Op: history.Reprocess, IDs: []string{"m1"}}, afterOnly: true},
+	{name: "reprocess", before: []history.Step{{Op: history.Fail}}, step: history.Step{Op: history.Reprocess, Queue: "mail", IDs: []string{"m1"}}, afterOnly: true},
 	{name: "update", step: history.Step{Op: history.Update, Changes: []history.Step{
 		{Op: history.Ack},
 		{Op: history.Enqueue, Queue: "post", IDs: []string{"p1"}},
