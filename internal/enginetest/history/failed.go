@@ -129,7 +129,7 @@ func (m *Model) deleteQueue(name string) Result {
 	}
 	m.schedules = slices.DeleteFunc(m.schedules, func(s schedule) bool { return s.queue == name })
 	m.groups = slices.DeleteFunc(m.groups, func(g group) bool { return g.queue == name })
-	m.configure(Step{Queue: name})
+	m.configure(Step{Queue: name, Settings: Replacing(queue.Settings{})})
 	m.queues[name] = &queueState{next: m.queue(name).next}
 	return Result{Count: uint64(len(stored))}
 }

@@ -14,7 +14,7 @@ func TestUnderAndroidFilter(t *testing.T) {
 	l := sandbox.NewLauncher(t)
 	suite := sandbox.Suite{
 		Dir:     engine,
-		Skips:   []string{"run by make evidence"},
+		Skips:   []string{"run by make evidence", "HOLDFAST_FULL=1"},
 		Exclude: map[string]string{"^TestFullDisk$": "mounts a filesystem"},
 	}
 	if !testrun.Exhaustive() {
