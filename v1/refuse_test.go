@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // An unsupported route returns a LinkError, changes nothing and can be
@@ -174,6 +176,7 @@ func TestRefusedRecovery(t *testing.T) {
 
 // A failed directory on another filesystem cannot be reached by either route.
 func TestFailedDirElsewhere(t *testing.T) {
+	testrun.UseDisk(t)
 	other, err := os.MkdirTemp("/dev/shm", "holdfast-")
 	if err != nil {
 		skip(t, "no second filesystem: "+err.Error())

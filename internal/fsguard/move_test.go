@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // twoNames are the operations on two names.
@@ -199,6 +201,7 @@ func TestMoveBetweenOpenDirectories(t *testing.T) {
 func TestAcrossFilesystems(t *testing.T) { each(t, testAcrossFilesystems) }
 
 func testAcrossFilesystems(t *testing.T, fsys FS) {
+	testrun.UseDisk(t)
 	path, err := os.MkdirTemp("/dev/shm", "fsguard")
 	if err != nil {
 		skip(t, "no other filesystem here: "+err.Error())

@@ -48,6 +48,17 @@ func Sample(t testing.TB, n uint32) {
 	}
 }
 
+// tempInMemory is set if this quick run has pointed TMPDIR to a tmpfs.
+var tempInMemory bool
+
+// UseDisk gives a test the system's temporary directory, where a quick run would
+// use one in memory. The test must not be parallel.
+func UseDisk(t testing.TB) {
+	if tempInMemory {
+		t.Setenv("TMPDIR", "")
+	}
+}
+
 // Tests allocate much and keep little, so with the default setting they would
 // spend much of their time collecting garbage.
 func init() {

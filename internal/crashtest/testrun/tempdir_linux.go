@@ -8,7 +8,7 @@ import (
 )
 
 // A quick run keeps its temporary files in memory if there is room, which saves a
-// sixth of its CPU time. The tests that need a disk mount or simulate their own.
+// sixth of its CPU time. A test that needs a disk mounts one or calls UseDisk.
 // A full run uses the usual directory, and so does any run with TMPDIR set.
 func init() {
 	const dir, needed = "/dev/shm", 2 << 30
@@ -22,5 +22,6 @@ func init() {
 	runsPrograms := fs.Flags&unix.ST_NOEXEC == 0
 	if runsPrograms && uint64(fs.Bavail)*uint64(fs.Bsize) >= needed {
 		os.Setenv("TMPDIR", dir)
+		tempInMemory = true
 	}
 }

@@ -164,6 +164,7 @@ func setOrigin(s *clitest.Runner, o powerOrigin) {
 }
 
 func notInMemory(t *testing.T) {
+	testrun.UseDisk(t)
 	t.Helper()
 	d, err := fsguard.OS().OpenRoot(t.TempDir())
 	if err != nil {
