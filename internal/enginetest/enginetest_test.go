@@ -72,6 +72,7 @@ func TestFaultsAreDetected(t *testing.T) {
 
 // Both model checks find a fault in each feature, with a theme that has it.
 func TestFeatureFaultsAreDetected(t *testing.T) {
+	testrun.NeedFull(t, "searches hundreds of histories")
 	needs := map[inject.StoreFault]history.Features{
 		inject.IgnoreLostChild:   history.Flows | history.Cancellation,
 		inject.SpareDescendants:  history.Flows | history.Cancellation,
@@ -102,7 +103,7 @@ func TestFeatureFaultsAreDetected(t *testing.T) {
 		if !detects(sequence) {
 			t.Errorf("not detected in a sequence: %s", fault)
 		}
-		if testrun.Full() && !detects(linearizability{BetweenCalls, linearize.Search}.check) {
+		if !detects(linearizability{BetweenCalls, linearize.Search}.check) {
 			t.Errorf("not detected in concurrent calls: %s", fault)
 		}
 	}

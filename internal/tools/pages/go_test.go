@@ -102,6 +102,7 @@ func testGoBlocks(t *testing.T, pages []page, files ...[]byte) error {
 }
 
 func TestGoBlocks(t *testing.T) {
+	testrun.NeedFull(t, "compiles every guide")
 	tests, err := os.ReadFile("testdata/guides_test.go")
 	check(t, err)
 	check(t, testGoBlocks(t, readPages(t, "docs"), tests))

@@ -37,6 +37,7 @@ func importAll(ctx context.Context, s *holdfast.Store) (closed bool, err error) 
 // Repeating an interrupted import neither loses nor duplicates messages, and
 // does not bring back those that were cleared after it closed.
 func TestCrashImportRunAgain(t *testing.T) {
+	testrun.NeedFull(t, "repeats the crashes of an import")
 	c := scenario.Scenario{}
 	d := simfs.NewDisk()
 	c.Create(t, d)

@@ -277,6 +277,7 @@ type untidy struct {
 func (s untidy) Unchanged(context.Context) error { return os.Remove(s.file) }
 
 func TestLedgerCatchesMutants(t *testing.T) {
+	testrun.NeedFull(t, "salvages a large store three times")
 	storetest.SkipUnderRace(t)
 	l := newLedger(t, 1)
 	files := filesByKind(l.dir)

@@ -16,6 +16,7 @@ import (
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -57,6 +58,7 @@ func editFile(path string, edit func(data []byte)) {
 }
 
 func TestOneBadBlockInTheOldestLevel(t *testing.T) {
+	testrun.NeedFull(t, "builds a large store")
 	storetest.SkipUnderRace(t)
 	const messages = 20_000
 	dir := filled(t, messages)

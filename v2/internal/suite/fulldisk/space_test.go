@@ -322,6 +322,7 @@ func TestCollectFinishesRemoval(t *testing.T) {
 }
 
 func TestDrainAndCollectOnAFullDisk(t *testing.T) {
+	testrun.NeedFull(t, "fills and drains a disk")
 	t.Parallel()
 	storetest.SkipUnderRace(t)
 	d := storetest.NewDisk()

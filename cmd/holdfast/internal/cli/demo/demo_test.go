@@ -14,6 +14,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/crashtest/testrun"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -32,6 +33,7 @@ func TestDemo(t *testing.T) {
 
 // run checks that every chunk was sent, and at most one repeated for each kill.
 func TestUploadOf200ChunksThrough50Kills(t *testing.T) {
+	testrun.NeedFull(t, "starts more than 50 processes")
 	t.Setenv(clitest.AsCommand, "1")
 	dir := filepath.Join(t.TempDir(), "store")
 	s, err := holdfast.Create(t.Context(), dir, nil)
