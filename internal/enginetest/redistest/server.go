@@ -70,6 +70,7 @@ type Server struct {
 	tls                    *tls.Config
 	cmd                    *exec.Cmd
 	exited                 chan struct{}
+	reservation            io.Closer // from reservePort
 }
 
 // Start starts a server that is killed when the test ends. It skips the test,
@@ -84,7 +85,10 @@ func Start(t testing.TB, o Options) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(s.Kill)
+	t.Cleanup(func() {
+		s.Kill()
+		s.reservation.Close()
+	})
 	return s
 }
 
@@ -104,19 +108,32 @@ func Launch(dir string, o Options) (s *Server, err error) {
 		// Below the ephemeral range, so that no client takes it during a restart.
 		port := 10000 + 2*rand.IntN(11000)
 		s = &Server{options: o, dir: dir, ip: "127.0.0.1", port: strconv.Itoa(port), busPort: strconv.Itoa(port + 1)}
+		s.reservation, err = reservePort(s.port)
+		if err != nil {
+			continue
+		}
 		if len(o.Hosts) > 0 {
 			s.Host = o.Hosts[0]
 			s.ip = s.Host.IP
 		}
 		s.Addr = s.ip + ":" + s.port
 		if err = s.configure(); err != nil {
+			s.reservation.Close()
 			return nil, err
 		}
 		if err = s.Restart(); err == nil {
 			return s, nil
 		}
+		s.reservation.Close()
 	}
 	return nil, err
+}
+
+// reservePort keeps the tests of every process from starting another server on
+// a TCP port, by binding the UDP port with the same number. Without it, the
+// clients of a killed server could reach the server of another test.
+func reservePort(port string) (io.Closer, error) {
+	return net.ListenPacket("udp", "127.0.0.1:"+port)
 }
 
 func (s *Server) path(name string) string { return filepath.Join(s.dir, name) }
