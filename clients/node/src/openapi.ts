@@ -667,6 +667,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/wait-due": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Wait until some of the queues have a message to claim, and name those. It neither claims nor reaps. */
+        post: operations["wait_due"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/wait-outcome": {
         parameters: {
             query?: never;
@@ -774,6 +791,8 @@ export interface components {
             lease_ms: number;
             /** @description the maximum number of messages, up to 100; default: 1. A claim stops early at 16 MiB of payloads */
             max?: number;
+            /** @description leave expired leases alone, for a worker that calls reap itself */
+            no_reap?: boolean;
             queue: string;
             /** @description how long to wait if no message is ready, up to 25,000; default: 0 */
             wait_ms?: number;
@@ -1850,6 +1869,16 @@ export interface components {
             retention_ms?: number;
             /** @description no attempt starts later than this long after the enqueue; the message then ends as expired */
             ttl_ms?: number;
+        };
+        WaitDueIn: {
+            /** @description from 1 to 10,000 names */
+            queues: string[];
+            /** @description how long to wait; the default and maximum are 25,000 */
+            wait_ms?: number;
+        };
+        WaitDueOut: {
+            /** @description empty if the wait timed out or another worker was faster; a claim may still find nothing */
+            due: string[];
         };
         WaitOutcomeIn: {
             /** @description default: the newest generation; for cancel and run-now, all live ones */
@@ -3187,6 +3216,39 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Status"];
+                };
+            };
+            /** @description an error, with a stable code */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
+    wait_due: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["WaitDueIn"];
+            };
+        };
+        responses: {
+            /** @description success */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WaitDueOut"];
                 };
             };
             /** @description an error, with a stable code */

@@ -30,6 +30,7 @@ type claimIn struct {
 	leaseIn
 	Max    int   `json:"max" doc:"the maximum number of messages, up to 100; default: 1. A claim stops early at 16 MiB of payloads"`
 	WaitMS int64 `json:"wait_ms" doc:"how long to wait if no message is ready, up to 25,000; default: 0"`
+	NoReap bool  `json:"no_reap" doc:"leave expired leases alone, for a worker that calls reap itself"`
 }
 
 func claim(ctx context.Context, s *Server, in claimIn) (claimedLine, error) {
@@ -44,7 +45,7 @@ func claim(ctx context.Context, s *Server, in claimIn) (claimedLine, error) {
 	}
 	defer done()
 	for waiting := false; ; {
-		l, err := s.claimNow(ctx, in.Queue, o)
+		l, err := s.claimNow(ctx, in, o)
 		if err != nil || len(l.Deliveries)+len(l.Damaged) > 0 || waits.Err() != nil {
 			return l, err
 		}
@@ -55,7 +56,7 @@ func claim(ctx context.Context, s *Server, in claimIn) (claimedLine, error) {
 			waiting = true
 			defer func() { <-s.waits }()
 		}
-		if err := s.waitDue(waits, in.Queue); err != nil {
+		if err := s.waitToClaim(waits, in); err != nil {
 			if waits.Err() == nil || ctx.Err() != nil {
 				return l, err
 			}
@@ -84,16 +85,19 @@ func (s *Server) takeWaitSlot() error {
 	}
 }
 
-// waitDue waits for a message. It reaps meanwhile, because a lease expiry does not
-// wake waiters. The requests that wait for one queue share that work.
-func (s *Server) waitDue(ctx context.Context, name string) error {
+// waitToClaim waits for a message. It reaps meanwhile, because a lease expiry does
+// not wake waiters. The requests that wait for one queue share that work.
+func (s *Server) waitToClaim(ctx context.Context, in claimIn) error {
+	if in.NoReap {
+		return s.Store.WaitDue(ctx, in.Queue)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	failed := make(chan error, 1)
 	go func() {
 		defer cancel()
-		failed <- s.reapUntilDone(ctx, name)
+		failed <- s.reapUntilDone(ctx, in.Queue)
 	}()
-	err := s.Store.WaitDue(ctx, name)
+	err := s.Store.WaitDue(ctx, in.Queue)
 	cancel()
 	return cmp.Or(<-failed, err)
 }
@@ -135,13 +139,16 @@ func (s *Server) reapQueue(ctx context.Context, name string) error {
 
 // claimNow reaps expired leases and then claims. If all workers are HTTP
 // clients, nothing else would reap, which also deletes expired outcomes.
-func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions) (claimedLine, error) {
-	if err := rules.CheckQueue(name); err != nil {
+func (s *Server) claimNow(ctx context.Context, in claimIn, o queue.ClaimOptions) (claimedLine, error) {
+	if err := rules.CheckQueue(in.Queue); err != nil {
 		return claimedLine{}, err
 	}
 	// A reap also maintains other queues, whose errors must not stop this one.
-	reapErr := s.reapQueue(ctx, name)
-	c, err := s.Store.Claim(ctx, name, o)
+	var reapErr error
+	if !in.NoReap {
+		reapErr = s.reapQueue(ctx, in.Queue)
+	}
+	c, err := s.Store.Claim(ctx, in.Queue, o)
 	c, err = ops.Result(ctx, s.Store, c, err)
 	if err != nil {
 		return claimedLine{}, err

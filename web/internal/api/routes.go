@@ -16,6 +16,7 @@ var routes = []route{
 	post("/v1/enqueue-flow", batchBody, "Add a tree of messages in one commit. Each parent runs after its children.", enqueueFlow),
 
 	post("/v1/claim", smallBody, "Reap the queue's expired leases, then lease ready messages by priority, their group's turn and age.", claim),
+	post("/v1/wait-due", oneBody, "Wait until some of the queues have a message to claim, and name those. It neither claims nor reaps.", waitDue),
 	post("/v1/load", smallBody, "Lease a message by ID, even if it is scheduled or its previous lease has expired.", load),
 	post("/v1/ack", smallBody, "Complete a message, with an optional result.", ack),
 	post("/v1/release", smallBody, "Return a message to its queue without counting a failure.", release),
@@ -23,7 +24,7 @@ var routes = []route{
 	post("/v1/extend", smallBody, "Renew a lease, report progress and check for cancellation.", extend),
 	post("/v1/checkpoint", oneBody, "Save a checkpoint, which every later attempt of the message receives. It does not renew the lease.", saveCheckpoint),
 	post("/v1/fail", smallBody, "Mark a message as failed, without further attempts.", fail),
-	post("/v1/reap", smallBody, "End expired leases, or the lease with the given receipt.", reap),
+	post("/v1/reap", oneBody, "End expired leases, or the lease with the given receipt.", reap),
 
 	get("/v1/messages", "List or search messages, without their payloads. Finished ones come newest first.", messages),
 	get("/v1/find", "Look up an exact ID or failed name in any state.", find),
