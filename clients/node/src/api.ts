@@ -9,7 +9,14 @@ export type Schemas = components["schemas"];
 export type Ref = Schemas["Ref"];
 
 /** A code of the server, or one that the client raises; see the README. */
-export type ErrorCode = Schemas["ErrorCode"] | "unreachable" | "bad_response" | "outcome_lost" | "abandoned";
+export type ErrorCode =
+  | Schemas["ErrorCode"]
+  | "unreachable"
+  | "bad_response"
+  | "outcome_lost"
+  | "abandoned"
+  | "stuck"
+  | "suspect";
 
 type Json<T> = { content: { "application/json": T } };
 

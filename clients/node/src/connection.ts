@@ -6,7 +6,8 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Body, Gets, Posts, Query, Reply, Schemas } from "./api.js";
-import { checkRange, HoldfastError, isTransient } from "./errors.js";
+import { HoldfastError, isTransient } from "./errors.js";
+import { aSignal, aString, between, checkFields, type Checks, invalid } from "./options.js";
 
 /** Says how to reach the server. Set either `socketPath` or `url`. */
 export interface ClientOptions {
@@ -36,11 +37,23 @@ export interface CallOptions {
 
 export const dayMs = 86_400_000;
 
+const clientChecks: Checks<ClientOptions> = {
+  socketPath: aString,
+  url: aString,
+  token: aString,
+  retryMs: between(0, 7 * dayMs),
+};
+
+export const callChecks: Checks<CallOptions> = { signal: aSignal };
+
 /** Longer than the 60 s that the server allows a store call. */
 export const requestTimeoutMs = 90_000;
 
 /** The time between long polls. A server that is shutting down answers them at once. */
 export const pollGapMs = 50;
+
+/** The longest time between the tries of a request during an outage. */
+export const maxBackoffMs = 2000;
 
 /** How long an aborted claim waits for an answer that may be on its way. */
 const hangUpMs = 2000;
@@ -48,9 +61,15 @@ const hangUpMs = 2000;
 /** Errors of a request that cannot have reached the server. */
 const connectErrors = ["ECONNREFUSED", "ENOENT", "EACCES", "ENOTFOUND", "EAI_AGAIN"];
 
+type PoolName = "messages" | "outcomes" | "others";
+
 /** A Connection sends single requests. */
 export class Connection {
   readonly retryMs: number;
+
+  /** The same for connections that have the same server and token. */
+  readonly identity: string;
+
   readonly #base: URL;
   readonly #socketPath?: string;
   readonly #headers: http.OutgoingHttpHeaders = { "Content-Type": "application/json" };
@@ -58,23 +77,25 @@ export class Connection {
 
   // The server accepts 256 connections. Long polls have their own pools, so that
   // they cannot delay a heartbeat or each other.
-  readonly #pools: Record<"claims" | "waits" | "others", http.Agent>;
+  readonly #pools: Record<PoolName, http.Agent>;
 
-  constructor({ socketPath, url, token, retryMs = 60_000 }: ClientOptions) {
-    if (!socketPath === !url) throw new TypeError("set either socketPath or url");
-    checkRange("retryMs", retryMs, 0, 7 * dayMs);
+  constructor(options: ClientOptions) {
+    checkFields("Client", "options", options, clientChecks);
+    const { socketPath, url, token, retryMs = 60_000 } = options;
+    if (!socketPath === !url) throw invalid("Client", "url", "set either socketPath or url");
+    if (url && !(URL.canParse(url) && ["http:", "https:"].includes(new URL(url).protocol))) {
+      throw invalid("Client", "url", "url must be a valid URL that starts with http:// or https://");
+    }
     this.retryMs = retryMs;
     this.#socketPath = socketPath;
     this.#base = new URL(url || "http://localhost");
-    if (!["http:", "https:"].includes(this.#base.protocol)) {
-      throw new TypeError("url must start with http:// or https://");
-    }
     this.#base.pathname = this.#base.pathname.replace(/\/?$/, "/v1/");
     if (token) this.#headers.Authorization = `Bearer ${token.trim()}`;
+    this.identity = JSON.stringify([socketPath, this.#base, this.#headers.Authorization]);
 
     this.#protocol = this.#base.protocol === "https:" ? https : http;
     const pool = (maxSockets: number) => new this.#protocol.Agent({ maxSockets, keepAlive: true, timeout: 5000 });
-    this.#pools = { claims: pool(Infinity), waits: pool(32), others: pool(32) };
+    this.#pools = { messages: pool(Infinity), outcomes: pool(32), others: pool(32) };
   }
 
   get<Route extends keyof Gets>(route: Route, query: Query<Gets[Route]>, signal?: AbortSignal) {
@@ -82,15 +103,15 @@ export class Connection {
     for (const [name, values] of Object.entries(query ?? {})) {
       for (const value of [values ?? []].flat()) url.searchParams.append(name, String(value));
     }
-    return this.#call(route, url, undefined, signal) as Promise<Reply<Gets[Route]>>;
+    return this.#call(route, url, undefined, "others", signal) as Promise<Reply<Gets[Route]>>;
   }
 
   post<Route extends keyof Posts>(route: Route, body: Body<Posts[Route]>, signal?: AbortSignal) {
     const url = new URL(route, this.#base);
-    return this.#call(route, url, JSON.stringify(body), signal) as Promise<Reply<Posts[Route]>>;
+    return this.#call(route, url, JSON.stringify(body), poolFor(route, body), signal) as Promise<Reply<Posts[Route]>>;
   }
 
-  async #call(route: string, url: URL, body: string | undefined, signal?: AbortSignal): Promise<unknown> {
+  async #call(route: string, url: URL, body: string | undefined, pool: PoolName, signal?: AbortSignal) {
     signal?.throwIfAborted();
     try {
       if (this.#socketPath) checkOwner(this.#socketPath);
@@ -101,7 +122,7 @@ export class Connection {
       method: body === undefined ? "GET" : "POST",
       headers: this.#headers,
       socketPath: this.#socketPath,
-      agent: this.#pools[route === "claim" ? "claims" : route === "wait-outcome" ? "waits" : "others"],
+      agent: this.#pools[pool],
       timeout: requestTimeoutMs,
     });
     request.on("timeout", () => request.destroy(new Error(`no answer within ${requestTimeoutMs} ms`)));
@@ -130,6 +151,12 @@ export class Connection {
       .finally(() => signal?.removeEventListener("abort", abort));
     return decode(route, status, content);
   }
+}
+
+function poolFor(route: keyof Posts, body: unknown): PoolName {
+  if (route === "wait-outcome") return "outcomes";
+  const waitingClaim = route === "claim" && (body as Schemas["ClaimIn"] | undefined)?.wait_ms;
+  return route === "wait-due" || waitingClaim ? "messages" : "others";
 }
 
 /**
@@ -169,18 +196,23 @@ function decode(route: string, status: number, content: string): unknown {
 }
 
 /**
- * Calls send until it succeeds or throws an error that is not transient. It gives
- * up limitMs after the first failure, or when signal aborts. send is told whether
- * an earlier call may have taken effect.
+ * Calls send until it succeeds or throws an error that is not transient, or that
+ * `repeats` rejects. It gives up limitMs after the first failure, or when signal
+ * aborts. send is told whether an earlier call may have taken effect.
  */
 export async function repeat<T>(
   send: (uncertain: boolean) => Promise<T>,
-  options: { limitMs: number; signal?: AbortSignal; onFailure?: (error: HoldfastError) => void },
+  options: {
+    limitMs: number;
+    signal?: AbortSignal;
+    repeats?: (error: unknown) => boolean;
+    onFailure?: (error: unknown) => void;
+  },
 ): Promise<T> {
-  const { limitMs, signal, onFailure } = options;
+  const { limitMs, signal, repeats = isTransient, onFailure } = options;
   let uncertain = false;
   let deadline: number | undefined;
-  for (let delay = 50; ; delay = Math.min(2 * delay, 2000)) {
+  for (let failures = 0; ; failures++) {
     try {
       return await send(uncertain);
     } catch (error) {
@@ -190,11 +222,26 @@ export async function repeat<T>(
       }
       signal?.throwIfAborted();
       deadline ??= Date.now() + limitMs;
-      if (!isTransient(error) || Date.now() >= deadline) throw error;
+      if (!repeats(error) || Date.now() >= deadline) throw error;
       onFailure?.(error);
     }
-    await pause(delay * (0.5 + Math.random() / 2), signal);
+    await pause(backoffMs(failures), signal);
     signal?.throwIfAborted();
+  }
+}
+
+/** Returns the pause before the next try of a request, after that many earlier pauses. */
+export function backoffMs(pauses: number, limitMs = maxBackoffMs): number {
+  return Math.min(50 * 2 ** pauses, limitMs) * (0.5 + Math.random() / 2);
+}
+
+/** Measures time by both clocks: one stops while the machine sleeps, and the other can be set back. */
+export class Stopwatch {
+  readonly #monotonic = performance.now();
+  readonly #wall = Date.now();
+
+  get elapsedMs(): number {
+    return Math.max(performance.now() - this.#monotonic, Date.now() - this.#wall);
   }
 }
 

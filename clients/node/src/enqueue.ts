@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { Ref, Schemas } from "./api.js";
 import { type Connection, dayMs, pause, pollGapMs, repeat, requestTimeoutMs } from "./connection.js";
 import { checkSize, HoldfastError } from "./errors.js";
+import { anInteger, anything, aString, aStringMap, aTime, type Checks, orNull } from "./options.js";
 
 type Times = "not_before" | "not_after";
 
@@ -11,6 +12,25 @@ export type Message<Payload = unknown> = Omit<Schemas["MessageIn"], "payload" | 
   /** Any value that JSON.stringify encodes. */
   payload: Payload;
 } & { [Name in Times]?: Date | string };
+
+/** These check only the types. The server checks the ranges. */
+export const messageChecks: Checks<Message> = {
+  payload: anything,
+  id: aString,
+  if_exists: aString,
+  unique: aString,
+  unique_for_ms: orNull(anInteger),
+  key: aString,
+  group: aString,
+  priority: anInteger,
+  delay_ms: anInteger,
+  not_before: orNull(aTime),
+  ttl_ms: anInteger,
+  not_after: orNull(aTime),
+  retention_ms: anInteger,
+  kind: aString,
+  headers: aStringMap,
+};
 
 export interface Enqueued extends Ref {
   /** The ID or unique key was already taken, and this is the message that has it. */
@@ -38,7 +58,6 @@ export async function enqueue(
   message: Message,
   signal?: AbortSignal,
 ): Promise<Enqueued> {
-  checkOptions(message);
   // This copy has strings for dates, and ignores later changes to the payload.
   const request: Schemas["EnqueueIn"] = JSON.parse(JSON.stringify({ ...message, queue }));
   checkSize("the message", request, maxRequestBytes);
@@ -69,15 +88,6 @@ export async function enqueue(
   return { queue, id, generation, kept: kept && id !== generatedID };
 }
 
-/** Refuses values that JSON turns into null, which the server would take for "not set". */
-function checkOptions({ payload: _, ...options }: Message): void {
-  for (const [field, value] of Object.entries(options)) {
-    if ((typeof value === "number" || value instanceof Date) && !Number.isFinite(Number(value))) {
-      throw new HoldfastError("invalid", `enqueue: ${field} is ${value}, must be a finite number or a valid time`);
-    }
-  }
-}
-
 /** Returns a UUIDv7, as the server would. */
 function timeOrderedID(): string {
   const time = Date.now().toString(16).padStart(12, "0");
@@ -90,7 +100,6 @@ export async function enqueueAndWait(
   message: Message,
   signal?: AbortSignal,
 ): Promise<Outcome> {
-  checkOptions(message);
   const retention_ms = await retentionFor(connection, queue, message, signal);
   const { id, generation } = await enqueue(connection, queue, { ...message, retention_ms }, signal);
   const ref = { queue, id, generation };

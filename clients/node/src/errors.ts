@@ -8,8 +8,11 @@ export class HoldfastError extends Error {
   /** The HTTP status, if there was a response. */
   readonly status?: number;
 
-  /** The server's response. Its `field` names an invalid argument. */
+  /** The server's response. */
   readonly body?: Schemas["Error"];
+
+  /** The name of the unknown or invalid option, if one is to blame. */
+  readonly field?: string;
 
   /** The request may have taken effect despite the error. */
   uncertain: boolean;
@@ -20,12 +23,13 @@ export class HoldfastError extends Error {
   constructor(
     code: ErrorCode,
     message: string,
-    details: { status?: number; body?: Schemas["Error"]; uncertain?: boolean; cause?: unknown } = {},
+    details: { status?: number; body?: Schemas["Error"]; field?: string; uncertain?: boolean; cause?: unknown } = {},
   ) {
     super(message, "cause" in details ? { cause: details.cause } : undefined);
     this.code = code;
     this.status = details.status;
     this.body = details.body;
+    this.field = details.field ?? details.body?.field;
     this.uncertain = details.uncertain ?? false;
   }
 }
@@ -36,16 +40,19 @@ export function isTransient(error: unknown): error is HoldfastError {
   return error.code === "unreachable" || [500, 502, 503, 504].includes(error.status ?? 0);
 }
 
+/** Reports whether the server or its store is down for all workers. */
+export function isOutage(error: unknown): boolean {
+  return isTransient(error) && !["io", "too_many_waits"].includes(error.code);
+}
+
+/** Reports whether the store refuses a change only until space is freed or an import ends. */
+export function isTemporary(error: unknown): boolean {
+  return error instanceof HoldfastError && ["full", "importing"].includes(error.code);
+}
+
 /** Reports whether a receipt is no longer valid. */
 export function isLost(error: unknown): error is HoldfastError {
   return error instanceof HoldfastError && ["stale", "gone"].includes(error.code);
-}
-
-/** Throws a RangeError unless the option is an integer from low to high. */
-export function checkRange(name: string, value: number, low: number, high: number): void {
-  if (!Number.isInteger(value) || value < low || value > high) {
-    throw new RangeError(`${name} is ${value}, must be an integer from ${low} to ${high}`);
-  }
 }
 
 /**

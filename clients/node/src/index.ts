@@ -5,4 +5,4 @@ export type { Enqueued, Message, Outcome } from "./enqueue.js";
 export { HoldfastError } from "./errors.js";
 export type { Handler, Job } from "./job.js";
 export { Fail, Interrupted, PauseGroup, PauseQueue, RetryAfter, Snooze } from "./verdicts.js";
-export type { WorkOptions } from "./worker.js";
+export type { WorkOptions } from "./workoptions.js";

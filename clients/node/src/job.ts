@@ -1,9 +1,9 @@
-import { inspect } from "node:util";
-
 import type { Body, Posts, Reply, Schemas } from "./api.js";
-import { pause } from "./connection.js";
-import { checkSize, HoldfastError, isLost } from "./errors.js";
-import { Fail, Interrupted, Pause, PauseGroup, RetryAfter, Snooze } from "./verdicts.js";
+import { pause, Stopwatch } from "./connection.js";
+import { checkSize, HoldfastError, isLost, isTemporary } from "./errors.js";
+import { storedError } from "./failure.js";
+import { causes, Fail, Interrupted, Pause, PauseGroup, Release, RetryAfter, Snooze, verdictIn } from "./verdicts.js";
+import { retryDelayMs, type Settings } from "./workoptions.js";
 
 /** One attempt at a message. Its data fields are those of a delivery in the HTTP API. */
 export interface Job<Payload = unknown, Checkpoint = unknown>
@@ -34,14 +34,13 @@ export interface Job<Payload = unknown, Checkpoint = unknown>
 /**
  * Processes one message. Returning completes it, even after an interruption, and
  * the value is its result. Throwing retries it with a backoff, unless the error is
- * a Fail, RetryAfter, Snooze, PauseGroup or PauseQueue.
+ * a Fail, RetryAfter, Snooze, PauseGroup or PauseQueue, or has one as its cause.
  */
 export type Handler<Payload = unknown, Checkpoint = unknown> = (job: Job<Payload, Checkpoint>) => unknown;
 
 /** What an attempt needs from its worker. */
 export interface Host {
-  readonly leaseMs: number;
-  readonly maxFailures: number;
+  readonly options: Settings;
 
   /** Sends a request, and repeats it while the server is unavailable. */
   send<Route extends keyof Posts>(route: Route, body: Body<Posts[Route]>): Promise<Reply<Posts[Route]>>;
@@ -52,9 +51,8 @@ export interface Host {
 const maxResultBytes = 16 << 10;
 const maxCheckpointBytes = 64 << 10;
 const maxProgressBytes = 1024;
-const maxErrorLength = 1024;
-const maxCauseDepth = 4;
 const progressEveryMs = 1000;
+const fullDelayMs = 30_000;
 
 /** An Attempt runs the handler for one delivery, renews its lease and settles it. */
 export class Attempt {
@@ -62,7 +60,14 @@ export class Attempt {
   readonly #receipt: string;
   readonly #job: Job;
   readonly #interrupted = new AbortController();
-  readonly #returned = new AbortController();
+  readonly #renewals = new AbortController();
+  #returned = false;
+
+  /** The JSON text of the checkpoint that was delivered. */
+  readonly #firstCheckpoint?: string;
+
+  /** This attempt has saved a different checkpoint, so earlier failures and expiries no longer count. */
+  advanced = false;
 
   /** Resolves when all requested saves have ended. */
   #saves: Promise<unknown> = Promise.resolve();
@@ -76,6 +81,7 @@ export class Attempt {
   constructor(host: Host, delivery: Schemas["Delivery"]) {
     this.#host = host;
     this.#receipt = delivery.receipt;
+    this.#firstCheckpoint = JSON.stringify(delivery.checkpoint);
     this.#job = {
       ...delivery,
       signal: this.#interrupted.signal,
@@ -91,9 +97,8 @@ export class Attempt {
     this.#interrupted.abort(new Interrupted(code, cause === undefined ? undefined : { cause }));
   }
 
-  /** Stops renewing the lease of a handler that the worker no longer waits for. */
-  abandon(): void {
-    this.#returned.abort();
+  stopRenewing(): void {
+    this.#renewals.abort();
   }
 
   /** Resolves when the message is settled or lost. It never rejects. */
@@ -108,6 +113,8 @@ export class Attempt {
       // A repeated settlement is refused if the first one took effect.
       const expected = isLost(error) && (error.uncertain || this.#interrupted.signal.aborted);
       if (!expected) this.#host.report(error, this.#job);
+    } finally {
+      this.stopRenewing(); // not earlier, because the store may keep the settlement waiting
     }
   }
 
@@ -116,24 +123,25 @@ export class Attempt {
       return await handler(this.#job);
     } finally {
       await this.#saves;
-      this.#returned.abort();
+      this.#returned = true;
+      this.#progress = undefined;
     }
   }
 
   async #keepLease(): Promise<void> {
-    const { signal } = this.#returned;
-    const renewEveryMs = this.#host.leaseMs / 3;
-    let renewAt = performance.now() + renewEveryMs;
+    const { signal } = this.#renewals;
+    const renewEveryMs = this.#host.options.leaseMs / 3;
+    let sinceRenewal = new Stopwatch();
     for (;;) {
-      const left = Math.max(0, renewAt - performance.now());
+      const left = Math.max(0, renewEveryMs - sinceRenewal.elapsedMs);
       await pause(Math.min(left, progressEveryMs), signal);
       if (signal.aborted) return;
       if (left > progressEveryMs && this.#progress === undefined) continue;
-      renewAt = performance.now() + renewEveryMs;
+      sinceRenewal = new Stopwatch();
       try {
         await this.#extend();
       } catch (error) {
-        if (signal.aborted) return;
+        if (signal.aborted || (this.#returned && isLost(error))) return;
         this.#host.report(error, this.#job);
         if (isLost(error)) return;
       }
@@ -143,14 +151,21 @@ export class Attempt {
   async #extend(): Promise<void> {
     const progress = this.#progress;
     this.#progress = undefined;
-    const { cancelling } = await this.#send("extend", { receipt: this.#receipt, lease_ms: this.#host.leaseMs, progress });
+    const renewal = { receipt: this.#receipt, lease_ms: this.#host.options.leaseMs };
+    const { cancelling } = await this.#send("extend", { ...renewal, progress }).catch((error) => {
+      if (progress === undefined || isLost(error)) throw error;
+      return this.#send("extend", renewal); // the progress must not cost the lease
+    });
     if (cancelling) this.interrupt("cancelled");
   }
 
   async #save(value: unknown): Promise<void> {
     checkSize("the checkpoint", value, maxCheckpointBytes);
     const checkpoint = snapshot(value);
-    const saved = this.#saves.then(() => this.#send("checkpoint", { receipt: this.#receipt, checkpoint }));
+    const saved = this.#saves.then(async () => {
+      await this.#send("checkpoint", { receipt: this.#receipt, checkpoint });
+      this.advanced ||= JSON.stringify(checkpoint) !== this.#firstCheckpoint;
+    });
     this.#saves = saved.catch(() => {});
     await saved;
     this.#job.checkpoint = checkpoint;
@@ -161,7 +176,7 @@ export class Attempt {
     try {
       return await this.#host.send(route, body);
     } catch (error) {
-      if (isLost(error) && !this.#returned.signal.aborted) this.interrupt("lease_lost", error);
+      if (isLost(error) && !this.#returned) this.interrupt("lease_lost", error);
       throw error;
     }
   }
@@ -177,6 +192,7 @@ export class Attempt {
     try {
       await this.#host.send("ack", { receipt: this.#receipt, result });
     } catch (error) {
+      if (isTemporary(error)) return this.#giveBack(new Snooze(fullDelayMs));
       if (!isInvalid(error)) throw error;
       await fail(error);
     }
@@ -184,28 +200,40 @@ export class Attempt {
 
   async #giveBack(error: unknown): Promise<void> {
     const receipt = this.#receipt;
-    if (error instanceof Snooze) {
-      await this.#host.send("release", { receipt, delay_ms: error.ms });
-    } else if (error instanceof Pause) {
-      const group = error instanceof PauseGroup ? this.#job.group : undefined;
-      this.pause = { error, group };
-      await this.#host.send("release", { receipt, pause_ms: error.ms, pause_group: group });
-    } else if (this.#interrupted.signal.aborted) {
-      // An interruption is not the message's fault. A cancelled message ends here.
+    const verdict = verdictIn(error);
+    if (verdict instanceof Snooze) {
+      await this.#host.send("release", { receipt, delay_ms: verdict.ms });
+    } else if (verdict instanceof Pause) {
+      const group = verdict instanceof PauseGroup ? this.#job.group : undefined;
+      this.pause = { error: verdict, group };
+      await this.#host.send("release", { receipt, pause_ms: verdict.ms, pause_group: group });
+    } else if (verdict instanceof Release || this.#excuses(error)) {
+      // A cancelled message ends here.
       await this.#host.send("release", { receipt });
     } else {
       await this.#retry(error);
     }
   }
 
+  /** Reports whether the error comes from an interruption that is not the message's fault. */
+  #excuses(error: unknown): boolean {
+    const reason: Interrupted | undefined = this.#interrupted.signal.reason;
+    if (!reason || reason.code === "timeout") return false;
+    // Libraries report an abort in many ways, so only a verdict of its own counts during a stop.
+    return reason.code !== "stopping" || !verdictIn(error) || causes(error).includes(reason);
+  }
+
   async #retry(error: unknown): Promise<void> {
+    const { options } = this.#host;
+    const verdict = verdictIn(error);
+    const failures = this.advanced ? 0 : this.#job.failures;
     this.#host.report(error, this.#job);
     await this.#host.send("retry", {
       receipt: this.#receipt,
-      error: describe(error).slice(0, maxErrorLength),
-      delay_ms: error instanceof RetryAfter ? error.ms : undefined,
+      error: storedError(error, this.#interrupted.signal.reason?.code === "timeout"),
+      delay_ms: verdict instanceof RetryAfter ? verdict.ms : retryDelayMs(options, failures),
       // Unlike the route fail, retry always finds a free failed name.
-      max_failures: error instanceof Fail ? 1 : this.#host.maxFailures,
+      max_failures: verdict instanceof Fail ? 1 : options.maxFailures,
     });
   }
 }
@@ -217,15 +245,4 @@ function snapshot(value: unknown): unknown {
 
 function isInvalid(error: unknown): boolean {
   return error instanceof HoldfastError && (error.status === 400 || error.status === 413);
-}
-
-/** Returns the text of an error and its causes, without which fetch says only "fetch failed". */
-export function describe(error: unknown, depth = 0): string {
-  if (!(error instanceof Error) || depth > maxCauseDepth) return (typeof error === "string" && error) || inspect(error);
-  const text = error.message ? describe(error.message, depth + 1) : error.name; // it need not be a string
-  if (error instanceof HoldfastError) return text;
-  // Node reports a refused connection to a name with several addresses as an AggregateError.
-  const causes = error instanceof AggregateError ? [error.errors, error.cause].flat() : [error.cause];
-  const details = causes.filter((cause) => cause !== undefined).map((cause) => describe(cause, depth + 1));
-  return details.length === 0 ? text : `${text}: ${details.join("; ")}`;
 }

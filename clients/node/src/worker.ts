@@ -1,220 +1,233 @@
 import { setMaxListeners } from "node:events";
-import { hostname } from "node:os";
 
 import type { Body, Posts, Schemas } from "./api.js";
-import { type Connection, dayMs, pause, pollGapMs, repeat } from "./connection.js";
-import { checkRange, HoldfastError } from "./errors.js";
-import { Attempt, describe, type Handler, type Host, type Job } from "./job.js";
-
-/** Durations are in milliseconds. */
-export interface WorkOptions {
-  /** Stops the worker gracefully. Default: it runs until the process ends. */
-  signal?: AbortSignal;
-
-  /** How many handlers run at once, up to 1,000. Default: 1. */
-  concurrency?: number;
-
-  /**
-   * The length of a lease, from 100 ms to 24 hours. The worker renews it after a
-   * third of this time, and learns of a cancellation then. Default: 30,000.
-   */
-  leaseMs?: number;
-
-  /** A message fails when this many of its attempts have failed. Default: 20. */
-  maxFailures?: number;
-
-  /** How long handlers may run after a stop before their signals abort. Default: 20,000. */
-  drainMs?: number;
-
-  /** How long the worker then waits for handlers and for the server. Default: 10,000. */
-  graceMs?: number;
-
-  /** Names the worker in listings, in at most 128 bytes. Default: the host name and the PID. */
-  label?: string;
-
-  /** Receives the errors of handlers and of requests. Default: a line on standard error. */
-  onError?: (error: unknown, job?: Job) => void;
-}
+import { Condition } from "./condition.js";
+import { backoffMs, type Connection, pause, pollGapMs, repeat, Stopwatch } from "./connection.js";
+import { HoldfastError, isTemporary, isTransient } from "./errors.js";
+import { isolation, maySuspect } from "./isolation.js";
+import type { Handler, Host, Job } from "./job.js";
+import { Pool } from "./pool.js";
+import { Slot } from "./slot.js";
+import { Release } from "./verdicts.js";
+import { logError, type Settings } from "./workoptions.js";
 
 const maxClaim = 100;
-const claimWaitMs = 25_000;
-const reapEveryMs = 5000;
+const longestClaimBackoffMs = 30_000;
 
+/**
+ * How long an attempt repeats a request that the store refuses, as on a full disk.
+ * The time is limited, because freeing space may need the attempt's slot.
+ */
+const refusalLimitMs = 300_000;
+
+/** How long a stop waits for the release of messages whose handlers still run. */
+const releaseWithinMs = 2000;
+
+/** A Worker runs a handler for the messages of one queue. It can run only once. */
 export class Worker implements Host {
-  readonly leaseMs: number;
-  readonly maxFailures: number;
-  readonly #connection: Connection;
-  readonly #queue: string;
+  readonly queue: string;
+  readonly options: Settings;
   readonly #handler: Handler;
-  readonly #options: Required<Omit<WorkOptions, "leaseMs" | "maxFailures">>;
-
-  /** Each attempt holds a slot until it is settled. */
-  readonly #running = new Map<Attempt, Promise<void>>();
-
-  /** Requests of attempts that are being repeated. */
-  readonly #stalled = new Set<Promise<unknown>>();
-
-  readonly #stopped = new AbortController();
+  readonly #pool: Pool;
+  readonly #slots = new Set<Slot>();
+  readonly #slotFreed = new Condition();
   readonly #abandoned = new AbortController();
 
-  /** Aborts when a slot or a stalled request finishes, or the worker stops. */
-  #wake = new AbortController();
+  /** Aborts when the worker stops claiming. */
+  readonly #stopped = new AbortController();
 
-  constructor(connection: Connection, queue: string, handler: Handler, options: WorkOptions) {
-    const {
-      signal = new AbortController().signal,
-      concurrency = 1,
-      leaseMs = 30_000,
-      maxFailures = 20,
-      drainMs = 20_000,
-      graceMs = 10_000,
-      label = `${hostname().slice(0, 100)}:${process.pid}`,
-      onError = logError,
-    } = options;
-    if (typeof handler !== "function") throw new TypeError("the handler must be a function");
-    checkRange("concurrency", concurrency, 1, 1000);
-    checkRange("leaseMs", leaseMs, 100, dayMs);
-    checkRange("maxFailures", maxFailures, 1, Number.MAX_SAFE_INTEGER);
-    checkRange("drainMs", drainMs, 0, dayMs);
-    checkRange("graceMs", graceMs, 0, dayMs);
-    this.leaseMs = leaseMs;
-    this.maxFailures = maxFailures;
-    this.#connection = connection;
-    this.#queue = queue;
+  /** The next claim takes one message, because any beside a suspect would be released. */
+  #expectSuspect = false;
+
+  constructor(connection: Connection, queue: string, handler: Handler, options: Settings) {
+    this.queue = queue;
+    this.options = options;
     this.#handler = handler;
-    this.#options = { signal, concurrency, drainMs, graceMs, label, onError };
+    this.#pool = Pool.join(connection, this);
     setMaxListeners(0, this.#abandoned.signal);
   }
 
   async run(): Promise<void> {
-    const { signal } = this.#options;
-    if (signal.aborted) return;
-    const stop = () => {
-      this.#stopped.abort();
-      this.#wake.abort();
-    };
+    const { signal } = this.options;
+    const stop = () => this.#stopped.abort();
+    if (signal.aborted) stop();
+    setMaxListeners(0, signal); // Node warns if more than ten workers share it
     signal.addEventListener("abort", stop);
     try {
       await this.#claimUntilStopped();
     } finally {
       signal.removeEventListener("abort", stop);
-      await this.#drain();
+      stop();
+      isolation.leave(this);
+      this.#pool.reaper.remove(this);
+      await this.#drain().finally(() => this.#pool.leave(this));
     }
   }
 
   async #claimUntilStopped(): Promise<void> {
     const { signal } = this.#stopped;
-    const onFailure = (error: unknown) => this.report(error);
+    let failures = 0;
+    let woken = false;
     while (!signal.aborted) {
+      if (this.#slots.size >= this.options.concurrency) {
+        await this.#slotFreed.wait(signal);
+        continue;
+      }
+      let found: "nothing" | "all" | "more" = "nothing";
       try {
-        await repeat(() => this.#turn(), { limitMs: Infinity, signal, onFailure });
+        found = await isolation.whenAllowed(this, signal, () => this.#claim());
+        failures = 0;
+        this.#pool.reaper.noteSuccess();
       } catch (error) {
         if (signal.aborted) return;
-        if (!isTemporary(error)) throw error;
-        this.report(error);
-        await pause(reapEveryMs, signal);
+        if (!isTransient(error) && !isTemporary(error)) throw error;
+        this.#pool.noteFault(this, error);
+        await pause(backoffMs(failures++, longestClaimBackoffMs), signal);
+      }
+      // Not before the first claim, because an invalid name would spoil the reaps of others.
+      this.#pool.reaper.add(this);
+      if (woken && found === "nothing") await pause(pollGapMs, signal);
+      woken = found !== "more";
+      if (woken) await this.#pool.due.wait(this.queue, signal);
+    }
+  }
+
+  /** Claims once, and reports whether that took all the messages that are due. */
+  async #claim(): Promise<"nothing" | "all" | "more"> {
+    const { concurrency, leaseMs, label } = this.options;
+    const max = this.#expectSuspect ? 1 : Math.min(concurrency - this.#slots.size, maxClaim);
+    const stopwatch = new Stopwatch();
+    const request = { queue: this.queue, max, lease_ms: leaseMs, label, no_reap: true };
+    const { deliveries, damaged = [] } = await this.#pool.connection.post("claim", request, this.#stopped.signal);
+    for (const { id, reason } of damaged) {
+      this.report(new HoldfastError("damaged", `${this.queue}/${id} was failed: ${reason}`));
+    }
+    if (deliveries.length === 0) return "nothing";
+
+    this.#dispatch(deliveries, stopwatch);
+    if (deliveries.length === max) this.#pool.due.wakeOne([this.queue]);
+    return deliveries.length === max || this.#expectSuspect ? "more" : "all";
+  }
+
+  /** Starts the messages of a claim. If there are suspects, it holds the first and releases all others. */
+  #dispatch(deliveries: Schemas["Delivery"][], claim: Stopwatch): void {
+    const slots = deliveries.map((delivery) => new Slot(this, delivery, claim));
+    const suspect = slots.find((slot) => isolation.isSuspect(slot));
+    const admitted = isolation.admits(this);
+    this.#expectSuspect = suspect !== undefined;
+    for (const slot of slots) {
+      const refusal = this.#reasonNotToStart(slot);
+      if (refusal) {
+        this.#start(slot, () => Promise.reject(refusal));
+      } else if (admitted && !suspect) {
+        this.#start(slot, (job) => slot.call(this.#handler, job));
+      } else if (admitted && slot === suspect && isolation.hold(this, slot)) {
+        this.#start(slot, (job) => this.#callAlone(slot, job));
+      } else {
+        this.#start(slot, () => Promise.reject(new Release("a repeatedly reaped message has to run alone")));
       }
     }
   }
 
-  /** Claims once if it can, and otherwise waits for a change. */
-  async #turn(): Promise<void> {
-    const free = this.#options.concurrency - this.#running.size;
-    // A claim reaps first. After an outage it would take this worker's own overdue
-    // messages and run them twice, so their renewals and settlements go first.
-    if (free > 0 && this.#stalled.size === 0) return this.#claim(Math.min(free, maxClaim));
-
-    this.#wake = new AbortController();
-    await pause(Math.min(reapEveryMs, this.leaseMs), this.#wake.signal);
-    if (this.#wake.signal.aborted || this.#stalled.size > 0) return;
-    // Without claims, nothing else might fire schedules or end expired leases.
-    await this.#connection.post("reap", { queues: [this.#queue] }, this.#stopped.signal);
-  }
-
-  async #claim(max: number): Promise<void> {
-    const { signal } = this.#stopped;
-    const { deliveries, damaged = [] } = await this.#connection.post(
-      "claim",
-      { queue: this.#queue, max, lease_ms: this.leaseMs, wait_ms: claimWaitMs, label: this.#options.label },
-      signal,
-    );
-    for (const { id, reason } of damaged) {
-      this.report(new HoldfastError("damaged", `${this.#queue}/${id} was failed: ${reason}`));
-    }
-    for (const delivery of deliveries) this.#start(delivery);
-    if (deliveries.length === 0) await pause(pollGapMs, signal);
-  }
-
-  #start(delivery: Schemas["Delivery"]): void {
-    const attempt = new Attempt(this, delivery);
-    let handler = this.#handler;
-    if (this.#stopped.signal.aborted) {
-      // The message arrived during the stop. Release it without running the handler.
-      attempt.interrupt("stopping");
-      handler = (job) => job.signal.throwIfAborted();
-    }
-    for (const other of this.#running.keys()) {
+  /** Returns the verdict for a message whose handler must not start, if there is one. */
+  #reasonNotToStart(slot: Slot): Error | undefined {
+    for (const other of this.#slots) {
       // Honour a pause that is not committed yet. Repeating it in this message's
       // release keeps the message from being claimed again first.
-      const { error, group } = other.pause ?? {};
-      if (error && (!group || group === delivery.group)) handler = () => Promise.reject(error);
+      const { error, group } = other.attempt.pause ?? {};
+      if (error && (!group || group === slot.delivery.group)) return error;
     }
-    const done = attempt.run(handler).finally(() => {
-      this.#running.delete(attempt);
-      this.#wake.abort();
+    return this.#stopped.signal.aborted ? new Release("the worker is stopping") : undefined;
+  }
+
+  #start(slot: Slot, handler: Handler): void {
+    this.#slots.add(slot);
+    isolation.add(slot);
+    void slot.attempt.run(handler).finally(() => {
+      this.#slots.delete(slot);
+      isolation.remove(slot);
+      this.#slotFreed.notify();
     });
-    this.#running.set(attempt, done);
+  }
+
+  async #callAlone(slot: Slot, job: Job): Promise<unknown> {
+    let refusal: unknown;
+    const refused = () => {
+      refusal = job.signal.reason ?? this.#reasonNotToStart(slot);
+      if (slot.mayBeLate()) refusal ??= new Release("its not_after may have passed while it waited to run alone");
+      return refusal !== undefined;
+    };
+    await isolation.waitUntilAlone(slot, this.#stopped.signal, refused);
+    if (refusal || refused()) throw refusal;
+
+    const text = `its lease has expired ${job.expiries} times, so it runs alone in case it crashes the process`;
+    this.report(new HoldfastError("suspect", text), job);
+    try {
+      return await slot.call(this.#handler, job);
+    } catch (error) {
+      isolation.noteSurvivor(slot);
+      throw error;
+    }
+  }
+
+  noteReaped(expiries: number): void {
+    if (maySuspect(expiries, this.options.maxExpiries)) this.#expectSuspect = true;
   }
 
   async #drain(): Promise<void> {
-    await this.#waitForAttempts(this.#options.drainMs);
-    for (const attempt of this.#running.keys()) attempt.interrupt("stopping");
-    await this.#waitForAttempts(this.#options.graceMs);
+    await this.#waitForSlots(this.options.drainMs);
+    for (const slot of this.#slots) slot.attempt.interrupt("stopping");
+    await this.#waitForSlots(this.options.graceMs);
 
-    const left = this.#running.size;
+    // Releasing these messages saves them the wait for their leases, and an expiry.
+    const running = [...this.#slots].filter((slot) => slot.running);
+    for (const slot of running) slot.abandonHandler();
+    await pause(0); // lets the stuck ones become ordinary slots
+    await this.#waitForSlots(releaseWithinMs);
+
+    const unsettled = this.#slots.size;
     const error = new HoldfastError(
       "abandoned",
-      `the worker stopped with unsettled messages (${left}), which return when their leases expire`,
+      `the worker stopped with running handlers (${running.length}) ` +
+        `and unsettled messages (${unsettled}), which return when their leases expire`,
     );
-    for (const attempt of this.#running.keys()) attempt.abandon();
+    for (const slot of this.#slots) {
+      slot.attempt.stopRenewing();
+      isolation.remove(slot);
+    }
     this.#abandoned.abort(error);
-    if (left > 0) throw error;
+    if (running.length + unsettled > 0) throw error;
   }
 
-  async #waitForAttempts(ms: number): Promise<void> {
-    const finished = new AbortController();
-    void Promise.all(this.#running.values()).then(() => finished.abort());
-    await pause(ms, finished.signal);
+  /** Waits at most ms until all slots are settled or stuck. */
+  async #waitForSlots(ms: number): Promise<void> {
+    const deadline = performance.now() + ms;
+    while ([...this.#slots].some((slot) => !slot.stuck) && performance.now() < deadline) {
+      await this.#slotFreed.wait(undefined, Math.min(deadline - performance.now(), 1000));
+    }
   }
 
-  send<Route extends keyof Posts>(route: Route, body: Body<Posts[Route]>) {
+  async send<Route extends keyof Posts>(route: Route, body: Body<Posts[Route]>) {
     const { signal } = this.#abandoned;
-    const onFailure = (error: unknown) => {
-      if (this.#stalled.size === 0) this.report(error); // once for all attempts
-      this.#stalled.add(reply);
+    let refusedAt: number | undefined;
+    const repeats = (error: unknown) => {
+      const refused = isTemporary(error) || (error instanceof HoldfastError && error.code === "io");
+      if (!refused) return isTransient(error);
+      refusedAt ??= performance.now();
+      // The caller repeats a renewal itself, without the progress that may not fit.
+      if ("progress" in body && body.progress !== undefined) return false;
+      return performance.now() - refusedAt < refusalLimitMs;
     };
-    const post = () => this.#connection.post(route, body, signal);
-    const reply = repeat(post, { limitMs: Infinity, signal, onFailure }).finally(() => {
-      if (this.#stalled.delete(reply)) this.#wake.abort();
-    });
+    const onFailure = (error: unknown) => this.#pool.noteFault(this, error);
+    const post = () => this.#pool.connection.post(route, body, signal);
+    const reply = await repeat(post, { limitMs: Infinity, signal, repeats, onFailure });
+    this.#pool.reaper.noteSuccess();
     return reply;
   }
 
   report(error: unknown, job?: Job): void {
-    try {
-      this.#options.onError(error, job);
-    } catch (thrown) {
-      logError(thrown, job); // a message must still be settled
-    }
+    // A message must still be settled, and a rejection must not end the process.
+    const call = async () => this.options.onError(error, job);
+    call().catch((thrown) => logError(thrown, job));
   }
-}
-
-/** Reports whether the store refuses claims only until space is freed or an import ends. */
-function isTemporary(error: unknown): boolean {
-  return error instanceof HoldfastError && ["full", "importing"].includes(error.code);
-}
-
-function logError(error: unknown, job?: Job): void {
-  const subject = job ? `${job.queue}/${job.id}, attempt ${job.attempt}: ` : "";
-  console.error(`holdfast: ${subject}${describe(error)}`);
 }

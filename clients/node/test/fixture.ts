@@ -11,7 +11,7 @@ import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { Client, type Handler, type Ref, type WorkOptions } from "holdfast-client";
+import { Client, type Handler, type HoldfastError, type Ref, type WorkOptions } from "holdfast-client";
 
 /** Registers a test that has its own server, whose queue is "q". */
 export function serverTest(name: string, body: (f: Fixture, t: TestContext) => Promise<void>): void {
@@ -40,6 +40,13 @@ export class Fixture {
 
   /** The body of the proxy's last request for each route. */
   readonly requests = new Map<string, string>();
+  readonly #counts = new Map<string, number>();
+
+  /** The address of the latest proxy. */
+  url = "";
+
+  /** Makes a proxy answer a request with an error instead of passing it on. */
+  refuse: (route: string, body: string) => { status: number; code: string } | undefined = () => undefined;
 
   constructor(t: TestContext) {
     this.#t = t;
@@ -70,10 +77,14 @@ export class Fixture {
   }
 
   /** Starts a worker, and returns a function that stops it and waits for it. */
-  work<T, C = unknown>(handler: Handler<T, C>, options: WorkOptions = {}, client = this.client): () => Promise<void> {
+  work<T, C = unknown>(
+    handler: Handler<T, C>,
+    { queue = "q", ...options }: WorkOptions & { queue?: string } = {},
+    client = this.client,
+  ): () => Promise<void> {
     const stopping = new AbortController();
     const onError = (error: unknown) => this.errors.push(error);
-    const done = client.work("q", handler, { drainMs: 0, onError, ...options, signal: stopping.signal });
+    const done = client.work(queue, handler, { drainMs: 0, onError, ...options, signal: stopping.signal });
     const stop = () => {
       stopping.abort();
       return done;
@@ -89,20 +100,40 @@ export class Fixture {
       const route = path.slice("/v1/".length);
       const body = await text(request).catch(() => "");
       this.requests.set(route, body);
+      this.#counts.set(route, this.count(route) + 1);
+      const refusal = this.refuse(route, body);
+      if (refusal) return response.writeHead(refusal.status).end(JSON.stringify({ code: refusal.code, error: "no" }));
       const headers = { ...request.headers, host: "localhost" };
       const upstream = http.request({ socketPath: this.socketPath, method: request.method, path, headers, agent: false });
       upstream.on("error", () => response.writeHead(502).end("<h1>Bad Gateway</h1>"));
       upstream.on("response", async (reply) => {
-        const answer = await text(reply);
+        const answer = await text(reply).catch(() => "");
         if ((await fault(route, answer)) === "drop") response.destroy();
         else response.writeHead(reply.statusCode!).end(answer);
       });
+      if (route === "wait-due") { // the client gives up this request whenever its queues change
+        const giveUp = () => upstream.destroy();
+        if (request.socket.readableEnded) giveUp();
+        request.socket.once("end", giveUp);
+        upstream.once("close", () => request.socket.off("end", giveUp));
+      }
       upstream.end(body);
     });
     Object.assign(proxy, { httpAllowHalfOpen: true }); // as Go's server does
     await once(proxy.listen(0, "127.0.0.1"), "listening");
     this.#t.after(() => proxy.close().closeAllConnections());
-    return new Client({ url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}/jobs`, token: this.token });
+    this.url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}/jobs`;
+    return new Client({ url: this.url, token: this.token });
+  }
+
+  /** Returns how many requests for the route have reached a proxy. */
+  count(route: string): number {
+    return this.#counts.get(route) ?? 0;
+  }
+
+  /** Returns the codes of what workers have passed to onError. */
+  codes(): string[] {
+    return this.errors.map((error) => (error as HoldfastError).code);
   }
 
   async status() {

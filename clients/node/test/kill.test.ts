@@ -69,3 +69,17 @@ serverTest("a checkpoint saved across a kill reaches the next attempt", async (f
   });
   assert.deepEqual((await f.client.enqueueAndWait("q", { payload: null })).result, { next: 9 });
 });
+
+serverTest("after an outage, another worker's lease is not reaped before it can renew", async (f) => {
+  await f.client.enqueue("q", { payload: "running elsewhere" });
+  const receipt = await f.claim();
+  const started: unknown[] = [];
+  await f.client.post("extend", { receipt, lease_ms: 1 });
+  await f.kill();
+  f.work((job) => void started.push(job.payload));
+  await f.until(() => f.errors.length > 0);
+  await f.start();
+  await f.client.enqueueAndWait("q", { payload: "new" });
+  await f.client.post("ack", { receipt });
+  assert.deepEqual(started, ["new"]);
+});
