@@ -28,7 +28,7 @@ func startAttempt(ctx context.Context, host Host, d queue.Delivery, run rawHandl
 	failures := d.Failures
 	a := &attempt{host: host}
 	save := func(checkpoint []byte) error { return host.SaveCheckpoint(ctx, checkpoint) }
-	a.steps = journal{receipt: d.Receipt, checkpoint: d.Checkpoint, save: save, attached: &a.attached}
+	a.steps = journal{receipt: d.Receipt, host: host, checkpoint: d.Checkpoint, save: save, attached: &a.attached}
 	job := &Job[json.RawMessage]{Delivery: d, ID: d.Receipt.ID, Value: d.Payload, attempt: a}
 	go func() {
 		var v verdict
@@ -52,6 +52,7 @@ func startAttempt(ctx context.Context, host Host, d queue.Delivery, run rawHandl
 		if v.sleeps {
 			v.checkpoint = checkpoint
 		}
+		v.warning = a.steps.warning(v)
 		decided = true
 	}()
 }

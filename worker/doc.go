@@ -54,7 +54,8 @@
 // # Reading the source
 //
 // job.go, handler.go and step.go are what a handler sees. attempt.go runs one,
-// and verdict.go turns its error into a settlement. worker.go lists the parts of
-// the loop, each a type with one job. loop.go is the loop itself, and
+// and verdict.go turns its error into a settlement. journal.go saves its steps,
+// and stepcall.go decides which of them may repeat a name. worker.go lists the
+// parts of the loop, each a type with one job. loop.go is the loop itself, and
 // work.go follows a batch from its claims to its settlements.
 package worker

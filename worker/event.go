@@ -51,6 +51,10 @@ const (
 	// would fail it. Claims stop so that Count running handlers can finish first.
 	eventPostponed EventKind = "postponed"
 
+	// eventStepRepeats reports that a handler sleeps or snoozes after it has moved
+	// on from a failed step. Err names the step.
+	eventStepRepeats EventKind = "step repeats"
+
 	eventRenewed   EventKind = "renewed"   // Count leases, in one commit
 	eventUncertain EventKind = "uncertain" // Op returned an uncertain commit
 	eventJumped    EventKind = "jumped"    // the clock jumped, or the process paused, for Delay
@@ -115,6 +119,8 @@ var logMessages = map[EventKind]string{
 	eventAlone:     "running a repeatedly reaped message alone",
 	eventPostponed: "not claiming until the running handlers finish, to run a repeatedly reaped message alone",
 
+	eventStepRepeats: "a failed step will run again",
+
 	eventStoreSlow:     "a store call has not returned; run holdfast health",
 	eventStoreAnswered: "the slow store call has returned",
 }
@@ -128,7 +134,7 @@ func (e Event) level() slog.Level {
 			return slog.LevelInfo
 		}
 		return slog.LevelWarn
-	case EventExpired, eventDropped, eventJumped, EventUnhandled, eventAlone, eventPostponed, eventStoreSlow:
+	case EventExpired, eventDropped, eventJumped, EventUnhandled, eventAlone, eventPostponed, eventStoreSlow, eventStepRepeats:
 		return slog.LevelWarn
 	case EventReaped:
 		if e.FailedName != "" {

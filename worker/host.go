@@ -17,6 +17,11 @@ type Host interface {
 	// should still try to save, because the work is done.
 	SaveCheckpoint(ctx context.Context, checkpoint []byte) error
 
+	// RunStep calls run, which is the function of a [Step], and returns its error.
+	// parent names the step that it is nested in, or is empty. A host that
+	// simulates a crash may block, before or after run.
+	RunStep(name, parent string, run func() error) error
+
 	// SetProgress receives the JSON value of [Job.SetProgress]. It must not block.
 	SetProgress(progress []byte)
 
@@ -49,6 +54,10 @@ type Settlement struct {
 	// queue.ErrInvalidPayload and the handler was not called.
 	Err      error
 	Panicked bool // the handler panicked or called runtime.Goexit
+
+	// Warning is what a worker would log if the handler sleeps after a step that
+	// failed and never succeeded. That step runs again in the next attempt.
+	Warning error
 }
 
 // RunAttempt is the part of [Run] between a claim and its settlement, for code
@@ -86,6 +95,6 @@ func RunAttempt[T any](ctx context.Context, host Host, d queue.Delivery, h Handl
 	}
 	return Settlement{
 		Action: v.action, DelayMin: v.least, DelayMax: v.most, Error: v.cause, Result: v.result,
-		Changes: v.followUps, Checkpoint: v.checkpoint, Err: v.err, Panicked: v.panicked,
+		Changes: v.followUps, Checkpoint: v.checkpoint, Err: v.err, Panicked: v.panicked, Warning: v.warning,
 	}, nil
 }

@@ -17,6 +17,8 @@ func (h *testHost) SaveCheckpoint(_ context.Context, checkpoint []byte) error {
 	return nil
 }
 
+func (h *testHost) RunStep(_, _ string, run func() error) error { return run() }
+
 func (h *testHost) SetProgress(progress []byte) { h.progress = progress }
 
 func (h *testHost) ChildOutcomes(context.Context) ([]queue.Outcome, error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +16,7 @@ import (
 // A journal holds the steps of one attempt. The handler's context carries it.
 type journal struct {
 	receipt  queue.Receipt
+	host     Host
 	save     func(checkpoint []byte) error // makes it durable
 	attached *attachments                  // by OnAck and SetResult
 
@@ -26,9 +26,10 @@ type journal struct {
 	saved  int // number of steps in the last save
 
 	mu         sync.Mutex
-	checkpoint []byte         // as delivered, or the encoding of steps
-	steps      []rules.Step   // decoded by the first step
-	used       map[string]int // the names in this attempt, with the number of their call
+	checkpoint []byte               // as delivered, or the encoding of steps
+	steps      []rules.Step         // decoded by the first step
+	used       map[string]*stepCall // the last call of each name in this attempt
+	running    []*stepCall          // the calls that have not returned, oldest first
 	calls      int
 	stopped    error // why no further step may start
 }
@@ -43,51 +44,47 @@ func journalOf(ctx context.Context) (*journal, error) {
 	return j, nil
 }
 
-// begin reserves a name, and returns its step if an earlier call has finished it.
-// Otherwise the caller may run the step.
-func (j *journal) begin(ctx context.Context, name string) (*rules.Step, error) {
+// begin starts a call, which the caller must end with leave. It also returns the
+// step if an earlier call has finished it. Otherwise the caller may run the step.
+func (j *journal) begin(ctx context.Context, name string) (*stepCall, *rules.Step, error) {
+	c := &stepCall{name: rules.StepName(name), goroutine: goroutineID(), ended: make(chan struct{})}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.stopped != nil {
-		return nil, j.stopped
+	c.parent = j.enclosing(ctx, c.goroutine)
+	if err := j.awaitName(ctx, c); err != nil {
+		return nil, nil, err
 	}
-	saved, err := j.find(name)
+	saved, err := j.find(c.name)
 	if err != nil {
-		j.stopped = stepFailure(name, err)
-		return nil, j.stopped
+		j.stopped = stepFailure(c.name, err)
+		return nil, nil, j.stopped
 	}
 	if saved == nil && ctx.Err() != nil {
-		return nil, fmt.Errorf("step %q was not started: %w", name, ctx.Err())
+		return nil, nil, notStarted(ctx, c.name)
 	}
-	j.used[name] = j.calls
+	c.number = j.calls
 	j.calls++
-	return saved, nil
+	j.used[c.name] = c
+	j.running = append(j.running, c)
+	return c, saved, nil
 }
 
 // find returns the finished step with a name, or nil. It returns an error if
 // such a step must not run.
 func (j *journal) find(name string) (_ *rules.Step, err error) {
-	if name == "" {
-		return nil, fmt.Errorf("its name must not be empty: %w", queue.ErrInvalid)
-	}
-	if err := rules.CheckText("its name", name); err != nil {
-		return nil, err
-	}
 	if j.used == nil {
 		j.steps, err = rules.DecodeSteps(j.checkpoint)
 		if err != nil {
 			return nil, fmt.Errorf("%v; reprocess the message from the start: %w", err, queue.ErrInvalidPayload)
 		}
-		j.used = map[string]int{}
-	}
-	if _, repeated := j.used[name]; repeated {
-		return nil, fmt.Errorf("this attempt has already used the name; in a loop, add the index to it: %w", queue.ErrInvalid)
+		j.used = map[string]*stepCall{}
 	}
 	if i := slices.IndexFunc(j.steps, func(s rules.Step) bool { return s.Name == name }); i >= 0 {
 		return new(j.steps[i]), nil
 	}
-	// Do not start work that cannot be recorded even without a result.
-	_, err = j.encodeWith(j.newStep(name, []byte("0")))
+	// Do not start work that cannot be recorded even with an empty result, of
+	// which this is the longest.
+	_, err = j.encodeWith(j.newStep(name, []byte("false")))
 	return nil, err
 }
 
@@ -102,16 +99,18 @@ func (j *journal) encodeWith(s rules.Step) ([]byte, error) {
 		return nil, fmt.Errorf("its result is not valid JSON: %w", queue.ErrInvalidPayload)
 	}
 	if len(checkpoint) > rules.MaxCheckpointBytes {
-		return nil, fmt.Errorf("the checkpoint would have %d bytes with it, the limit is %d; use fewer steps or smaller results: %w",
-			len(checkpoint), rules.MaxCheckpointBytes, queue.ErrTooLarge)
+		return nil, fmt.Errorf("the checkpoint would have %d bytes with it and the %d steps before it, the limit is %d; "+
+			"enqueue a message for each item instead of running a step for it, or return smaller results: %w",
+			len(checkpoint), len(j.steps), rules.MaxCheckpointBytes, queue.ErrTooLarge)
 	}
 	return checkpoint, validate.Checkpoint(checkpoint)
 }
 
 // finish records a step and returns when that is durable. Steps that finish
 // during a save share the next one.
-func (j *journal) finish(name string, result []byte) error {
-	position, err := j.add(j.newStep(name, result))
+func (j *journal) finish(c *stepCall, result []byte) error {
+	name := c.name
+	position, err := j.add(c, result)
 	if err != nil {
 		return j.fail(name, err)
 	}
@@ -144,7 +143,8 @@ func (a *noSpace) Unwrap() error { return a.err }
 
 func (a *noSpace) verdict(v verdict) verdict { return snooze{longestPause}.verdict(v) }
 
-func (j *journal) add(s rules.Step) (position int, _ error) {
+func (j *journal) add(c *stepCall, result []byte) (position int, _ error) {
+	s := j.newStep(c.name, result)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	checkpoint, err := j.encodeWith(s)
@@ -153,26 +153,8 @@ func (j *journal) add(s rules.Step) (position int, _ error) {
 	}
 	j.checkpoint = checkpoint
 	j.steps = append(j.steps, s)
+	c.saved = true
 	return len(j.steps) - 1, nil
-}
-
-// free lets the name of a step that has failed be used again.
-func (j *journal) free(name string) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	delete(j.used, name)
-}
-
-// mark returns a function that frees the names used from now on.
-func (j *journal) mark() (rewind func()) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	first := j.calls
-	return func() {
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		maps.DeleteFunc(j.used, func(_ string, call int) bool { return call >= first })
-	}
 }
 
 // stop keeps further steps from starting, and returns the reason that counts. A
@@ -189,7 +171,7 @@ func (j *journal) stop(reason error) error {
 // fail stops the attempt for a reason that a retry would meet again.
 func (j *journal) fail(name string, err error) error { return j.stop(stepFailure(name, err)) }
 
-func stepFailure(name string, err error) error { return Fail(fmt.Errorf("step %.128q: %w", name, err)) }
+func stepFailure(name string, err error) error { return Fail(fmt.Errorf("step %q: %w", name, err)) }
 
 var errHandlerReturned = fmt.Errorf("a step cannot start after its handler has returned: %w", queue.ErrInvalid)
 

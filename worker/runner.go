@@ -69,6 +69,8 @@ type claimHost struct {
 	m      *claim
 }
 
+func (h *claimHost) RunStep(_, _ string, run func() error) error { return run() }
+
 // SetProgress leaves the value for the next renewal.
 func (h *claimHost) SetProgress(progress []byte) {
 	if h.m.progress.Swap(&progress) == nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -30,20 +31,29 @@ import (
 // step is running in any goroutine: a skipped step could attach nothing.
 //
 // Steps are matched by name, not by order, and may be concurrent or nested. A
-// name has 1 to 128 bytes and no control characters. A renamed step runs again.
-// In a loop, put the index in the name. A name may be used again within an
-// attempt only after f has failed, or middleware has repeated a failed handler.
+// renamed step runs again. In a loop, name each step after its item, such as a
+// path or an ID, and not after its position: the list may differ in the next
+// attempt. Any name is valid. One that is empty, longer than 128 bytes or not
+// printable is stored and shown as a prefix and a hash.
 //
-// An error from f is returned wrapped, and nothing is saved. If ctx has ended,
-// Step does not call f. A result that f returns after ctx has ended is still
-// saved.
+// An error from f is returned wrapped, and nothing is saved, so f runs again in
+// the next attempt even if the handler has dealt with the error. Return an
+// expected failure, such as a declined card, as a value instead. If ctx has
+// ended, Step does not call f. A result that f returns after ctx has ended is
+// still saved.
 //
-// These errors fail the message at once, because a retry would not help: an
-// invalid or repeated name, or OnAck or SetResult while f runs (queue.ErrInvalid);
+// An attempt may use a name once, but may call a failed step again, and
+// middleware may repeat a failed handler. The steps that have finished inside it
+// then return their saved results. A step is inside another if it is called in
+// the goroutine of that step's f, or with the context of f. It does not start
+// once that step has failed.
+//
+// These errors fail the message at once, because a retry would not help: a
+// repeated name, or OnAck or SetResult while f runs (queue.ErrInvalid);
 // a result that cannot be encoded or decoded as T, or a checkpoint that Step did
 // not write (queue.ErrInvalidPayload); and more than 64 KiB of steps
 // (queue.ErrTooLarge), of which each takes about 60 bytes besides its name and
-// result.
+// result. For more than a few hundred items, enqueue a message for each.
 //
 // Step waits for a store that is unavailable until the attempt's context ends.
 // It tries a save that fails otherwise Options.StoreFailures times (20 if that
@@ -59,6 +69,13 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 	if err != nil {
 		return zero, err
 	}
+	call, saved, err := j.begin(ctx, name)
+	if err != nil {
+		return zero, err
+	}
+	var failure error // of f
+	defer func() { j.leave(call, failure) }()
+	name = call.name
 	decode := func(result []byte) (T, error) {
 		value, err := queue.ResultOf[T](queue.Outcome{Ref: j.receipt.Ref(), Result: result})
 		if err != nil {
@@ -66,28 +83,27 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 		}
 		return value, nil
 	}
-	saved, err := j.begin(ctx, name)
 	switch {
-	case err != nil:
-		return zero, err
 	case saved != nil && saved.IsSleep():
 		return zero, j.fail(name, fmt.Errorf("an earlier attempt used this name for a sleep: %w", queue.ErrInvalidPayload))
 	case saved != nil:
 		return decode(saved.Result)
 	}
 
-	succeeded := false
-	defer func() { // also after a panic, which the handler may recover
-		if !succeeded {
-			j.free(name)
-		}
-	}()
 	version := j.attached.version()
-	value, err := f(ctx)
+	var value T
+	failure = errPanickedInStep // unless f returns; the handler may recover
+	err = j.host.RunStep(name, call.parentName(), func() (err error) {
+		value, err = f(context.WithValue(ctx, stepCallKey{}, call))
+		return err
+	})
+	failure = err
+	if errors.As(err, new(sleeping)) {
+		failure = errSleptInStep
+	}
 	if err != nil {
 		return zero, fmt.Errorf("step %q: %w", name, err)
 	}
-	succeeded = true
 	if j.attached.version() != version {
 		// The step stays unsaved, or reprocessing would skip it and lose them.
 		return zero, j.fail(name, errAttachedInStep)
@@ -105,7 +121,7 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 	if err != nil {
 		return zero, err
 	}
-	if err := j.finish(name, result); err != nil {
+	if err := j.finish(call, result); err != nil {
 		return zero, err
 	}
 	return value, nil
@@ -132,19 +148,24 @@ var errAttachedInStep = fmt.Errorf("OnAck or SetResult was called while it ran, 
 // handler returns nil, the message sleeps all the same. If it returns another
 // error, that decides, and the next attempt begins the sleep again. Names and
 // other errors are as for [Step].
+//
+// A step that has failed before the sleep runs again after it. The worker logs a
+// warning about that.
 func Sleep(ctx context.Context, name string, d time.Duration) error {
 	j, err := journalOf(ctx)
 	if err != nil {
 		return err
 	}
-	saved, err := j.begin(ctx, name)
-	switch {
-	case err != nil:
+	call, saved, err := j.begin(ctx, name)
+	if err != nil {
 		return err
+	}
+	defer j.leave(call, nil)
+	switch {
 	case saved == nil:
-		return j.stop(sleeping{name, bounded(d)})
+		return j.stop(sleeping{call.name, bounded(d)})
 	case !saved.IsSleep():
-		return j.fail(name, fmt.Errorf("an earlier attempt used this name for a step: %w", queue.ErrInvalidPayload))
+		return j.fail(call.name, fmt.Errorf("an earlier attempt used this name for a step: %w", queue.ErrInvalidPayload))
 	}
 	return nil
 }

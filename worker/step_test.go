@@ -111,8 +111,6 @@ func TestStepMistakesFailTheMessage(t *testing.T) {
 		steps      func(context.Context)
 		want       error
 	}{
-		"empty name":            {nil, func(ctx context.Context) { _, _ = Step(ctx, "", mustNotRun) }, queue.ErrInvalid},
-		"long name":             {nil, func(ctx context.Context) { _ = Sleep(ctx, strings.Repeat("n", 129), 0) }, queue.ErrInvalid},
 		"repeated name":         {nil, repeat, queue.ErrInvalid},
 		"repeated saved name":   {saved, repeat, queue.ErrInvalid},
 		"another result type":   {saved, func(ctx context.Context) { _, _ = Step(ctx, "a", mustNotRun) }, queue.ErrInvalidPayload},

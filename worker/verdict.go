@@ -42,6 +42,7 @@ type verdict struct {
 	result      []byte         // committed with the ack
 	sleeps      bool           // the snooze comes from Sleep
 	checkpoint  []byte         // records that sleep, in the same commit
+	warning     error          // about a failed step that runs again after the snooze
 }
 
 // verdictFor converts a handler's result to a verdict. It calls methods of err,

@@ -82,6 +82,11 @@ func (w *worker) finish(m *claim, v verdict) {
 		e.Elapsed = m.elapsed
 		w.events.emit(e, v.cause)
 	}
+	if v.warning != nil {
+		e := eventFor(eventStepRepeats, m)
+		e.Err = v.warning
+		w.events.emit(e, "")
+	}
 	w.isolation.survived(m, v)
 	if w.untilIdle != nil {
 		w.untilIdle.noteSnooze(m, v)

@@ -2,8 +2,13 @@ package rules
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // This file defines the checkpoint that worker.Step and worker.Sleep write, and
@@ -19,11 +24,41 @@ import (
 
 // A Step is a finished step, or a sleep that has begun.
 type Step struct {
-	Name    string          `json:"name"`
+	Name    string          `json:"name"` // see StepName
 	Attempt uint64          `json:"attempt"`
 	At      int64           `json:"at"`               // when it finished, or the sleep began
 	Result  json.RawMessage `json:"result,omitempty"` // of a step; it may be null
 	Until   int64           `json:"until,omitempty"`  // planned end of a sleep
+}
+
+// stepPrefixBytes is how much of a name StepName keeps if it must shorten it.
+const stepPrefixBytes = 64
+
+// StepName returns the name under which a step is stored. Text of 1 to 128 bytes
+// without control characters is stored as it is. Any other name becomes its
+// first 64 bytes, cut between characters and with "?" for each control character
+// or invalid byte, then "~" and the first 128 bits of its SHA-256 in hexadecimal.
+//
+// So two names are stored alike only if one is a copy of the other's stored form.
+// Changing this function would make jobs in progress repeat their steps.
+func StepName(name string) string {
+	if name != "" && CheckText("name", name) == nil {
+		return name
+	}
+	var prefix strings.Builder
+	for rest := name; rest != ""; {
+		r, size := utf8.DecodeRuneInString(rest)
+		rest = rest[size:]
+		if len(name)-len(rest) > stepPrefixBytes {
+			break
+		}
+		if unicode.IsControl(r) || r == utf8.RuneError && size == 1 {
+			r = '?'
+		}
+		prefix.WriteRune(r)
+	}
+	hash := sha256.Sum256([]byte(name))
+	return fmt.Sprintf("%s~%x", prefix.String(), hash[:16])
 }
 
 // IsSleep reports whether s records a sleep.

@@ -79,6 +79,8 @@ func (r *recorder) SaveCheckpoint(_ context.Context, checkpoint []byte) error {
 	return nil
 }
 
+func (r *recorder) RunStep(_, _ string, run func() error) error { return run() }
+
 func (r *recorder) SetProgress(progress []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

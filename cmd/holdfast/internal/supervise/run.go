@@ -8,12 +8,12 @@ import (
 	"syscall"
 )
 
-// Run runs a program in the caller's process group, with the caller's stdin,
-// stderr and environment, and sends it SIGTERM when ctx ends. An error means that
+// Run runs a program in the caller's process group, with the caller's stdin
+// and stderr, and sends it SIGTERM when ctx ends. An error means that
 // the program was not started or its status is unknown.
-func Run(ctx context.Context, path string, args []string, stdout *os.File) (syscall.WaitStatus, error) {
+func Run(ctx context.Context, path string, args, env []string, stdout *os.File) (syscall.WaitStatus, error) {
 	pid, err := forkExec(path, args, &syscall.ProcAttr{
-		Env:   os.Environ(),
+		Env:   env,
 		Files: []uintptr{os.Stdin.Fd(), stdout.Fd(), os.Stderr.Fd()},
 	})
 	if err != nil {

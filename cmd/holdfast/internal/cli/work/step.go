@@ -8,10 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
@@ -32,8 +35,14 @@ func StepCommand(sess *session.Session) *cobra.Command {
 stdout in the message's checkpoint. In later attempts, print that output instead
 of running COMMAND. Steps may run in parallel.
 
-A job may use each NAME once; in a loop, add the index. All its steps share
-64 KiB. The message fails if a name is repeated or the output does not fit.
+In a loop, name each step after its item, such as a path, and not after its
+position: the list may differ in the next attempt. Any NAME is valid. A job may
+use it once, but may call a failed step again, which skips the steps that have
+finished inside it. The message fails if any other name is repeated, or if its
+steps outgrow 64 KiB, which is a few hundred steps.
+
+A failed step also runs again in the next attempt, even if the job has dealt
+with the failure. For an expected failure, let COMMAND print it and exit with 0.
 
 This command must run as the worker's user, so a job that changes user cannot
 run steps. Change user inside a step instead.
@@ -42,23 +51,55 @@ Exits with 0 once the step is saved, with the status of COMMAND if that fails,
 with 2 if it cannot start, and with 4 if the step was refused or not saved. Use
 "set -e", so that the job ends when a step fails.`,
 		Example: `  url=$(holdfast step upload -- ./upload.sh "$file")
-  holdfast step "chunk-$i" --no-save-output -- ./send-chunk.sh "$i"`,
-		Args: cobra.ArbitraryArgs,
+  holdfast step "send $file" --no-save-output -- ./send.sh "$file"`,
+		Args:               cobra.ArbitraryArgs,
+		DisableFlagParsing: true, // NAME may begin with a dash
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
+			name, flags, argv := splitStepArgs(cmd.Flags(), args)
+			if err := cmd.Flags().Parse(flags); err != nil {
+				return clierr.Usagef("%v", err)
+			}
+			if help, _ := cmd.Flags().GetBool("help"); help {
+				return cmd.Help()
+			}
+			if cmd.Flags().NArg() > 0 || len(argv) == 0 {
 				return clierr.Usagef("usage: %s", cmd.UseLine())
 			}
-			if args[0] == "" {
-				return clierr.Usagef("the name of a step must not be empty")
-			}
-			if err := rules.CheckText("the name of a step", args[0]); err != nil {
-				return err
-			}
-			return step(cmd.Context(), sess, args[0], args[1:], !unsaved)
+			// JSON could not carry a name that is not valid UTF-8 to the worker.
+			return step(cmd.Context(), sess, rules.StepName(name), argv, !unsaved)
 		},
 	}
 	cmd.Flags().BoolVar(&unsaved, "no-save-output", false, "pass stdout through without saving it; later attempts print nothing")
 	return cmd
+}
+
+// splitStepArgs splits the arguments of the step command. The name is the first
+// word before "--" that is not a known flag, or else the first word, so that a
+// step may be named after any file. Without a command, all arguments are flags.
+func splitStepArgs(known *pflag.FlagSet, args []string) (name string, flags, argv []string) {
+	if len(args) == 0 {
+		return "", nil, nil
+	}
+	dash := 1 + slices.Index(args[1:], "--")
+	if dash == 0 {
+		return "", args, nil
+	}
+	at := 0
+	for at < dash && strings.HasPrefix(args[at], "--") {
+		flagName, _, hasValue := strings.Cut(args[at][2:], "=")
+		flag := known.Lookup(flagName)
+		if flag == nil {
+			break
+		}
+		at++
+		if !hasValue && flag.NoOptDefVal == "" {
+			at++ // the next word is its value
+		}
+	}
+	if at >= dash {
+		at = 0
+	}
+	return args[at], slices.Concat(args[:at], args[at+1:dash]), args[dash+1:]
 }
 
 func step(ctx context.Context, sess *session.Session, name string, argv []string, saveOutput bool) error {
@@ -90,7 +131,7 @@ func step(ctx context.Context, sess *session.Session, name string, argv []string
 		return reply, nil
 	}
 
-	reply, err := ask(stepRequest{token, name})
+	reply, err := ask(stepRequest{Token: token, Name: name, Parent: sess.Env(parentStepVariable)})
 	if err != nil {
 		return err
 	}
@@ -98,7 +139,7 @@ func step(ctx context.Context, sess *session.Session, name string, argv []string
 		sess.Out.Write(reply.Output) // cli.Run reports write errors
 		return nil
 	}
-	status, output, err := runStep(ctx, sess, argv, saveOutput)
+	status, output, err := runStep(ctx, sess, reply.Call, argv, saveOutput)
 	succeeded := err == nil && status == 0 && ctx.Err() == nil
 
 	// Wait for the reply also after a failure: the name is free again only then.
@@ -121,7 +162,8 @@ func step(ctx context.Context, sess *session.Session, name string, argv []string
 func stepError(err error) error { return clierr.With(err, clierr.Details{External: true}) }
 
 // runStep runs a command, passes its stdout through and returns the start of it.
-func runStep(ctx context.Context, sess *session.Session, argv []string, saveOutput bool) (syscall.WaitStatus, []byte, error) {
+// Steps that the command runs name call as their parent.
+func runStep(ctx context.Context, sess *session.Session, call string, argv []string, saveOutput bool) (syscall.WaitStatus, []byte, error) {
 	path, err := supervise.LookPath(argv[0], sess.Env("PATH"))
 	if err != nil {
 		return 0, nil, clierr.Usagef("%v", err)
@@ -135,7 +177,9 @@ func runStep(ctx context.Context, sess *session.Session, argv []string, saveOutp
 	if err != nil {
 		return 0, nil, stepError(err)
 	}
-	status, err := supervise.Run(ctx, path, argv, stdout)
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, parentStepVariable+"=") })
+	env = append(env, parentStepVariable+"="+call)
+	status, err := supervise.Run(ctx, path, argv, env, stdout)
 	flush()
 	if err != nil {
 		return 0, nil, clierr.Usagef("%v", err)

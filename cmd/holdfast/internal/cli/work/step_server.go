@@ -33,11 +33,13 @@ import (
 //	worker:  stepReply
 type (
 	stepRequest struct {
-		Token string // identifies the attempt, in case its socket's name is used again
-		Name  string
+		Token  string // identifies the attempt, in case its socket's name is used again
+		Name   string
+		Parent string // the Call of the step whose command runs this one, if any
 	}
 	stepReply struct {
 		Run    bool
+		Call   string // identifies this run of the command
 		Output []byte // saved by an earlier attempt
 		Error  string
 	}
@@ -49,6 +51,10 @@ type (
 
 // stepsVariable holds TOKEN:SOCKET in the environment of a job.
 const stepsVariable = "HOLDFAST_STEPS"
+
+// parentStepVariable holds a stepReply's Call in the environment of that step's
+// command.
+const parentStepVariable = "HOLDFAST_PARENT_STEP"
 
 const (
 	// maxStepOutput is enough to tell that output does not fit in a checkpoint.
@@ -80,6 +86,7 @@ type stepServer struct {
 	token    string
 	listener *usersocket.Listener
 	serving  sync.WaitGroup
+	calls    sync.Map // a stepReply's Call → the context of that step
 }
 
 // serveSteps admits steps until ctx ends. Its socket is under one of dirs.
@@ -133,10 +140,16 @@ func (s *stepServer) serve(conn net.Conn) {
 		return
 	}
 
+	parent := s.ctx
+	if ctx, nested := s.calls.Load(request.Parent); nested {
+		parent = ctx.(context.Context)
+	}
 	ran := false
-	output, err := worker.Step(s.ctx, request.Name, func(ctx context.Context) (stepOutput, error) {
+	output, err := worker.Step(parent, request.Name, func(ctx context.Context) (stepOutput, error) {
 		ran = true
-		out.Encode(stepReply{Run: true})
+		call := rand.Text()
+		s.calls.Store(call, ctx)
+		out.Encode(stepReply{Run: true, Call: call})
 		var report stepReport
 		err := in.Decode(&report)
 		switch {
