@@ -41,6 +41,10 @@ type Settlement struct {
 	Error  string // the text to store as the last error, if any
 	Result []byte // the JSON result for ActionAck, if any
 
+	// Settle is the change that ends the claim, with the longest delay. The store
+	// has the last word on whether a retry fails the message.
+	Settle queue.Change
+
 	// Changes belong in the same commit: the follow-ups for ActionAck, or the
 	// queue.PauseChange for ActionPause. A store may still refuse them.
 	Changes []queue.Change
@@ -89,12 +93,13 @@ func RunAttempt[T any](ctx context.Context, host Host, d queue.Delivery, h Handl
 	verdicts := make(chan verdict, 1)
 	startAttempt(ctx, host, d, run, o.Retry, func(v verdict) { verdicts <- v })
 	v := <-verdicts
+	settle := v.change(d.Receipt, v.most)
 	if v.action == ActionFail { // the final retry has an unused delay
 		v.least = 0
 		v.most = 0
 	}
 	return Settlement{
 		Action: v.action, DelayMin: v.least, DelayMax: v.most, Error: v.cause, Result: v.result,
-		Changes: v.followUps, Checkpoint: v.checkpoint, Err: v.err, Panicked: v.panicked, Warning: v.warning,
+		Settle: settle, Changes: v.followUps, Checkpoint: v.checkpoint, Err: v.err, Panicked: v.panicked, Warning: v.warning,
 	}, nil
 }

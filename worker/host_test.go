@@ -31,6 +31,7 @@ func try[T any](ctx context.Context, h Handler[T], value T, d queue.Delivery, o 
 	d.Payload = must(rules.EncodeValue(value))
 	host := &testHost{checkpoint: d.Checkpoint}
 	s := must(RunAttempt(ctx, host, d, h, o))
+	s.Settle = nil // the tests of a running worker show what it does to the message
 	if s.Checkpoint == nil {
 		s.Checkpoint = host.checkpoint
 	}

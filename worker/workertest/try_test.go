@@ -30,7 +30,8 @@ func TestTryPassesTheValueThroughItsPayload(t *testing.T) {
 		want(t, "delivery", fmt.Sprint(m.Key, m.Fence, m.Receipt.ID, m.Attempt(), string(m.Payload)), `chat-427a3{"N":1}`)
 		return nil
 	}, value{1, "x"}, TryOptions{Delivery: d})
-	want(t, "result", r, Report{Settlement: worker.Settlement{Action: worker.ActionAck}})
+	ack := queue.AckChange{Receipt: withDefaults(d).Receipt}
+	want(t, "result", r, Report{Settlement: worker.Settlement{Action: worker.ActionAck, Settle: ack}})
 	want(t, "value", got, value{1, ""})
 }
 
