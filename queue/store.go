@@ -45,7 +45,8 @@ type Store interface {
 
 	// Update applies the changes in order, across queues, and returns a result
 	// for each. If one is refused, it applies none and returns an *UpdateError.
-	// A claim that finds nothing is not an error.
+	// A claim that finds nothing is not an error. It accepts 10,000 changes,
+	// besides an ack that comes first.
 	//
 	// It is also the way to enqueue a [Flow], and to make the changes that have
 	// no method; see [Change].

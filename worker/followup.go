@@ -70,7 +70,7 @@ func (s *settler) refuseFollowUp(m *claim, index int, err error) {
 	case errors.Is(err, queue.ErrFull):
 		s.full(m, err)
 	default:
-		s.failAttempt(m, fmt.Errorf("OnAck: %w", &queue.UpdateError{Index: index, Err: err}))
+		s.failAttempt(m, fmt.Errorf("follow-ups: %w", &queue.UpdateError{Index: index, Err: err}))
 	}
 }
 

@@ -186,7 +186,7 @@ func TestOnAckRefusedAtMaxFailures(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"failed a", "draining"})
-		if e := s.failed("a"); !strings.HasPrefix(e.Error, "OnAck") {
+		if e := s.failed("a"); !strings.HasPrefix(e.Error, "follow-ups") {
 			t.Errorf("last error %q", e.Error)
 		}
 	})

@@ -39,11 +39,11 @@ var errLiteralJob = fmt.Errorf("the job is not from a worker; "+
 // OnAck attaches follow-ups to the job. It writes nothing itself. If the handler
 // then returns nil, the worker commits the ack and the follow-ups together, all
 // or none. On any other outcome it drops them. A follow-up is therefore enqueued
-// once, however often the handler runs.
+// once, however often the handler runs. It is exempt from the queue's MaxPending.
 //
 //	job.OnAck(mail.Change(Mail{To: "ann"}, queue.EnqueueOptions{}))
 //
-// Calls accumulate, up to 8,999 changes: the results of a typed queue's Change
+// Calls accumulate, up to 10,000 changes: the results of a typed queue's Change
 // and Flow methods, and queue.CursorChange values. Each message of a flow counts
 // as one. The ack is applied first, so a follow-up may reuse the message's ID.
 // The handler must not modify the payloads afterwards. A call while a [Step] is

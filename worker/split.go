@@ -23,6 +23,9 @@ func fitting(ready []*claim) []*claim {
 		}
 		bytes += m.verdict.size()
 		fits := changes <= rules.MaxUpdate-rules.MaxConcurrency && bytes <= maxBatchBytes
+		if i == 0 && changes > rules.MaxUpdate-rules.MaxConcurrency {
+			m.separate = true // its follow-ups leave no space for the claims
+		}
 		if i > 0 && (!fits || m.separate || ready[0].separate) {
 			for _, later := range ready[i:] {
 				later.deferred = true

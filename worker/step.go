@@ -127,8 +127,8 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 	return value, nil
 }
 
-var errAttachedInStep = fmt.Errorf("OnAck or SetResult was called while it ran, and would be lost when a later attempt skips it; "+
-	"return the data from the step, and make that call when no step is running: %w", queue.ErrInvalid)
+var errAttachedInStep = fmt.Errorf("a follow-up or the result was added while it ran, and would be lost when a later attempt skips it; "+
+	"return the data from the step, and add it when no step is running: %w", queue.ErrInvalid)
 
 // Sleep is a step that waits for d without occupying a slot. The first time, it
 // returns an error, which the handler must return. The worker then records the

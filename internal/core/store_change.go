@@ -98,6 +98,14 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 	return change, err
 }
 
+// CheckChange validates a change as a store with the default limits would,
+// without applying it.
+func CheckChange(change queue.Change) error {
+	s := NewClient(nil, rules.DefaultMaxPayloadBytes, rules.DefaultMaxPayloadDepth)
+	_, err := s.prepare(&Op{}, change)
+	return err
+}
+
 func (s *Client) prepareMessage(op *Op, m queue.Message) (_ queue.Message, err error) {
 	if err := validate.Message(m); err != nil {
 		return m, err
@@ -216,8 +224,8 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 
 // Update implements queue.Store.
 func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue.Applied, err error) {
-	if len(changes) > rules.MaxUpdate {
-		return nil, fmt.Errorf("an update has %d changes, the limit is %d: %w", len(changes), rules.MaxUpdate, queue.ErrTooLarge)
+	if limit := updateLimit(changes); len(changes) > limit {
+		return nil, fmt.Errorf("an update has %d changes, the limit is %d: %w", len(changes), limit, queue.ErrTooLarge)
 	}
 	op := &Op{}
 	prepared := make([]queue.Change, len(changes))
@@ -242,6 +250,18 @@ func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue
 		}
 		return out, nil
 	}, sameResult)
+}
+
+// updateLimit returns how many changes an update may have. An ack that comes
+// first is not counted, so that it can have as many follow-ups as a batch has
+// messages.
+func updateLimit(changes []queue.Change) int {
+	if len(changes) > 0 {
+		if _, acks := validate.Dereference(changes[0]).(queue.AckChange); acks {
+			return rules.MaxUpdate + 1
+		}
+	}
+	return rules.MaxUpdate
 }
 
 // change runs a single change, for a method that returns only an error.

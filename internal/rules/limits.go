@@ -8,7 +8,7 @@ const (
 	DefaultMaxPayloadDepth = 512
 
 	MaxClaim  = 10000 // messages per claim
-	MaxUpdate = 10000 // changes per Update
+	MaxUpdate = 10000 // changes per Update, besides an ack that comes first
 
 	MaxErrorBytes  = 1024 // a longer last error is truncated
 	MaxCursorBytes = 1024 // a longer cursor is refused
@@ -68,6 +68,5 @@ const (
 	MinLease       = 100 * time.Millisecond
 
 	// MaxFollowUps is the most changes a handler may attach to one delivery.
-	// The limit leaves space in the Update for the ack and the next claims.
-	MaxFollowUps = MaxUpdate - MaxConcurrency - 1
+	MaxFollowUps = MaxUpdate
 )

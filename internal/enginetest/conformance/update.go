@@ -202,7 +202,12 @@ func updateValidatesChanges(s *fixture) {
 	}
 	changes := slices.Repeat([]queue.Change{valid}, rules.MaxUpdate+1)
 	s.refuses(queue.ErrTooLarge, func() error { return errOf(s.Store.Update(s.ctx, changes...)) })
-	s.update(changes[1:]...)
+
+	// An ack that comes first is not counted.
+	s.put(mail, "acked")
+	changes = slices.Insert(changes, 0, queue.Change(queue.AckChange{Receipt: s.take(mail, "acked").Receipt}))
+	s.refuses(queue.ErrTooLarge, func() error { return errOf(s.Store.Update(s.ctx, changes...)) })
+	s.update(changes[:rules.MaxUpdate+1]...)
 }
 
 func pointersToChanges(s *fixture) {
