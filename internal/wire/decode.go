@@ -41,11 +41,16 @@ func Decode(text []byte, v any) error {
 type decoder struct {
 	*jsontext.Decoder
 	elements int // objects in arrays so far; limited before they are allocated
+	flows    int // levels of a flow that are being decoded
 }
 
 func (d *decoder) object(v reflect.Value) error {
 	if t, err := d.ReadToken(); err != nil || t.Kind() != '{' {
 		return Error("not one JSON object")
+	}
+	if v.Type() == reflect.TypeFor[Flow]() {
+		d.flows++
+		defer func() { d.flows-- }()
 	}
 	fields := Fields(v.Type())
 	seen := make([]bool, len(fields))
@@ -112,7 +117,7 @@ func (d *decoder) array(name string, v reflect.Value) error {
 		if d.elements > rules.MaxUpdate {
 			return errorf("%s has more than %d elements", name, rules.MaxUpdate)
 		}
-		if d.StackDepth() >= 2*rules.MaxFlowDepth {
+		if d.flows == rules.MaxFlowDepth {
 			return errorf("%s is nested more than %d levels deep", name, rules.MaxFlowDepth)
 		}
 		v.Grow(1)

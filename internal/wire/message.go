@@ -92,6 +92,15 @@ func (f Flow) Value() (queue.Flow, error) {
 	return f.tree()
 }
 
+// FollowUp returns the change that enqueues f. Without children, that is a plain
+// enqueue, which may also replace a message.
+func FollowUp(f queue.Flow) queue.Change {
+	if len(f.Children) == 0 {
+		return queue.EnqueueChange{Queue: f.Queue, Message: f.Message}
+	}
+	return f
+}
+
 func (f Flow) tree() (out queue.Flow, err error) {
 	out = queue.Flow{Queue: f.Queue, Optional: f.Optional, Children: make([]queue.Flow, len(f.Children))}
 	for i, child := range f.Children {

@@ -13,7 +13,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Complete a message, with an optional result. */
+        /** Complete a message, with an optional result and follow-ups, in one commit. If a follow-up is refused, nothing changes and the message stays leased. */
         post: operations["ack"];
         delete?: never;
         options?: never;
@@ -706,6 +706,8 @@ export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
         AckIn: {
+            /** @description messages or flows to enqueue in the same commit, exempt from max_pending; as in a batch, up to 10,000 messages in a body of 32 MiB */
+            follow_ups?: components["schemas"]["FlowIn"][];
             /** @description the receipt from the claim */
             receipt: string;
             /** @description any JSON value of at most 16 KiB, for the outcome and the parent */
@@ -1029,7 +1031,7 @@ export interface components {
             /** @description of failed_name; omitted for the default namespace */
             namespace?: string;
             queue?: string;
-            /** @description the messages that caused a batch to be refused */
+            /** @description the messages that caused a batch, or an ack with follow-ups, to be refused */
             refused?: components["schemas"]["Refusal"][];
             /** @description the revision of an uncertain commit, if it took effect */
             revision?: number;
@@ -1547,7 +1549,7 @@ export interface components {
         Refusal: {
             code: components["schemas"]["ErrorCode"];
             error: string;
-            /** @description the position in the batch, starting at 0 */
+            /** @description the position in the batch or in follow_ups, starting at 0 */
             index: number;
         };
         ReleaseIn: {

@@ -89,7 +89,7 @@ func TestMediaTypeAndSize(t *testing.T) {
 	r.Header.Set("Content-Type", "text/plain")
 	status, body := s.send(r)
 	refused(t, status, body, http.StatusUnsupportedMediaType, "media_type")
-	status, body = s.post("/v1/ack", `{"receipt":"`+strings.Repeat("x", smallBody)+`"}`)
+	status, body = s.post("/v1/release", `{"receipt":"`+strings.Repeat("x", smallBody)+`"}`)
 	refused(t, status, body, http.StatusRequestEntityTooLarge, "too_large")
 	status, body = s.post("/v1/enqueue", `{"queue":"mail","payload":"`+strings.Repeat("x", 16<<20)+`"}`)
 	refused(t, status, body, http.StatusRequestEntityTooLarge, "too_large")

@@ -44,12 +44,17 @@ func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBat
 		var err error
 		ms[i], err = in.Messages[i].Value()
 		if err != nil {
-			return enqueueBatchOut{}, &queue.BatchError{Refused: []queue.Refusal{{Index: i, Err: err}}}
+			return enqueueBatchOut{}, refusedInBatch(i, err)
 		}
 	}
 	done, err := s.Store.EnqueueBatch(ctx, in.Queue, ms)
 	done, err = ops.Result(ctx, s.Store, done, err)
 	return enqueueBatchOut{enqueuedLines(done)}, err
+}
+
+// refusedInBatch returns the error for one message of a list in a request.
+func refusedInBatch(index int, err error) error {
+	return &queue.BatchError{Refused: []queue.Refusal{{Index: index, Err: err}}}
 }
 
 func enqueueFlow(ctx context.Context, s *Server, in wire.Flow) (enqueueBatchOut, error) {

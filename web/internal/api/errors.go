@@ -48,7 +48,7 @@ type errorLine struct {
 	Current    uint64        `json:"current_attempt,omitempty" doc:"the message's current attempt; omitted if the message is gone"`
 	FailedName string        `json:"failed_name,omitempty"`
 	Namespace  string        `json:"namespace,omitempty" doc:"of failed_name; omitted for the default namespace"`
-	Refused    []refusalLine `json:"refused,omitempty" doc:"the messages that caused a batch to be refused"`
+	Refused    []refusalLine `json:"refused,omitempty" doc:"the messages that caused a batch, or an ack with follow-ups, to be refused"`
 
 	Revision  uint64          `json:"revision,omitempty" doc:"the revision of an uncertain commit, if it took effect"`
 	Uncertain bool            `json:"uncertain,omitempty" doc:"the request may or may not have taken effect"`
@@ -56,7 +56,7 @@ type errorLine struct {
 }
 
 type refusalLine struct {
-	Index int    `json:"index" doc:"the position in the batch, starting at 0"`
+	Index int    `json:"index" doc:"the position in the batch or in follow_ups, starting at 0"`
 	Code  string `json:"code" enum:"ErrorCode"`
 	Error string `json:"error"`
 }

@@ -18,7 +18,7 @@ var routes = []route{
 	post("/v1/claim", smallBody, "Reap the queue's expired leases, then lease ready messages by priority, their group's turn and age.", claim),
 	post("/v1/wait-due", oneBody, "Wait until some of the queues have a message to claim, and name those. It neither claims nor reaps.", waitDue),
 	post("/v1/load", smallBody, "Lease a message by ID, even if it is scheduled or its previous lease has expired.", load),
-	post("/v1/ack", smallBody, "Complete a message, with an optional result.", ack),
+	post("/v1/ack", batchBody, "Complete a message, with an optional result and follow-ups, in one commit. If a follow-up is refused, nothing changes and the message stays leased.", ack),
 	post("/v1/release", smallBody, "Return a message to its queue without counting a failure.", release),
 	post("/v1/retry", smallBody, "Count a failure and schedule another attempt, or fail the message at max_failures.", retry),
 	post("/v1/extend", smallBody, "Renew a lease, report progress and check for cancellation.", extend),

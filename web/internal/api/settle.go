@@ -5,6 +5,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"example.com/holdfast/internal/ops"
@@ -38,11 +39,34 @@ func (s *Server) apply(ctx context.Context, text string, change func(queue.Recei
 type ackIn struct {
 	receiptIn
 	Result json.RawMessage `json:"result" doc:"any JSON value of at most 16 KiB, for the outcome and the parent"`
+
+	FollowUps []wire.Flow `json:"follow_ups" doc:"messages or flows to enqueue in the same commit, exempt from max_pending; as in a batch, up to 10,000 messages in a body of 32 MiB"`
 }
 
 func ack(ctx context.Context, s *Server, in ackIn) (nothing, error) {
+	r, err := queue.ParseReceipt(in.Receipt)
+	if err != nil {
+		return nothing{}, err
+	}
+	// The ack comes first, so that a repeated request reports a lost claim
+	// instead of a duplicate follow-up.
+	changes := []queue.Change{queue.AckChange{Receipt: r, Result: in.Result}}
+	for i, form := range in.FollowUps {
+		f, err := form.Value()
+		if err != nil {
+			return nothing{}, refusedInBatch(i, err)
+		}
+		changes = append(changes, wire.FollowUp(f))
+	}
+	applied, err := s.Store.Update(ctx, changes...)
+	_, err = ops.Result(ctx, s.Store, applied, err)
+	if refused, ok := errors.AsType[*queue.UpdateError](err); ok {
+		if refused.Index > 0 {
+			return nothing{}, refusedInBatch(refused.Index-1, refused.Err)
+		}
+		err = refused.Err
+	}
 	s.stopTiming(in.Receipt, "ack")
-	_, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change { return queue.AckChange{Receipt: r, Result: in.Result} })
 	return nothing{}, err
 }
 
