@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/enqueue"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/cmd/holdfast/internal/cli/work"
 	"example.com/holdfast/termux"
 )
 
@@ -54,6 +56,9 @@ func Run(ctx context.Context, sess *session.Session, args []string) int {
 		}
 		sess.Command = cmd.CommandPath()
 		sess.Report(nameFlag(cmd, err))
+		if enqueue.AddsFollowUps(cmd, args) {
+			work.ReportRefusal(ctx, sess, err)
+		}
 	}
 	switch err := sess.Flush(); {
 	case errors.Is(err, syscall.EPIPE) && sess.Unreported.Count == 0:

@@ -26,6 +26,7 @@ import (
 type enqueueFlags struct {
 	messageFlags
 	ndjson, envelope, flow, wait bool
+	followUp                     bool
 	timeout                      string
 }
 
@@ -42,6 +43,10 @@ succeeds. If the queue is at its max_pending, the exit status is 75.
 With --ndjson, each input line is a message. Invalid lines are reported and
 skipped. For per-message options and flows, see "holdfast help envelopes".
 
+In a job under "holdfast work", add --follow-up. The worker then enqueues the
+messages together with the job's ack, regardless of max_pending. If one is
+refused, the attempt fails. See "holdfast help workers".
+
 With --wait, print the message's result and exit with 0 if it completed, 6 if it
 failed, 7 if it was cancelled, 9 if it expired, or 1 on --timeout. The outcome
 is kept for an hour unless the message or queue has a retention.`,
@@ -49,11 +54,15 @@ is kept for an hour unless the message or queue has a retention.`,
   holdfast enqueue mail '"reminder"' --delay 2d --id remind-42
   holdfast enqueue chat '{"text":"hi"}' --key room-7
   holdfast enqueue mail --ndjson --file messages.ndjson
+  holdfast enqueue thumbnails '"a.jpg"' --follow-up
   holdfast enqueue reports '{"month":3}' --wait --timeout 5m`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(f.parse(cmd.Flags()), f.check(cmd.Flags(), args)); err != nil {
 				return err
+			}
+			if f.followUp {
+				return enqueueFollowUps(cmd.Context(), sess, args, f)
 			}
 			if f.ndjson {
 				return enqueueStream(cmd.Context(), sess, args[0], f)
@@ -66,6 +75,7 @@ is kept for an hour unless the message or queue has a retention.`,
 	flags.BoolVar(&f.ndjson, "ndjson", false, "enqueue each input line as a message")
 	flags.BoolVar(&f.envelope, "envelope", false, "with --ndjson, read each line as a payload with options")
 	flags.BoolVar(&f.flow, "flow", false, "read a tree of messages; parents run after their children")
+	flags.BoolVar(&f.followUp, "follow-up", false, "in a job, enqueue only when the job completes, in the same commit")
 	flags.BoolVar(&f.wait, "wait", false, "wait for the message to finish and print its result")
 	flags.StringVar(&f.timeout, "timeout", "none", "with --wait, give up after this `DURATION`")
 	return cmd
@@ -77,6 +87,8 @@ func (f *enqueueFlags) check(flags *pflag.FlagSet, args []string) error {
 		return clierr.Usagef("--envelope requires --ndjson")
 	case flags.Changed("timeout") && !f.wait:
 		return clierr.Usagef("--timeout requires --wait")
+	case f.followUp && f.wait:
+		return clierr.Usagef("--follow-up cannot be combined with --wait, because a follow-up is enqueued after the job ends")
 	case !f.ndjson:
 	case len(args) == 2:
 		return errTwoInputs
@@ -100,16 +112,9 @@ func enqueueOne(ctx context.Context, sess *session.Session, args []string, f enq
 	if err != nil {
 		return err
 	}
-	root := queue.Flow{Queue: args[0], Message: f.Message}
-	root.Message.Payload, err = payloadOf(sess, args[1:], f.file)
+	root, err := readOne(sess, args, f)
 	if err != nil {
 		return err
-	}
-	if f.flow {
-		root, err = decodeFlow(root.Message.Payload, args[0], f.Message)
-		if err != nil {
-			return err
-		}
 	}
 	var done []queue.Enqueued
 	err = sess.WithChange(ctx, func(s session.Store) (err error) {
@@ -128,6 +133,20 @@ func enqueueOne(ctx context.Context, sess *session.Session, args []string, f enq
 		return suggestString(sess, err, args, 1)
 	}
 	return await(ctx, sess, done[0], within)
+}
+
+// readOne reads a flow, or a message as a flow without children.
+func readOne(sess *session.Session, args []string, f enqueueFlags) (queue.Flow, error) {
+	input, err := payloadOf(sess, args[1:], f.file)
+	if err != nil {
+		return queue.Flow{}, err
+	}
+	if f.flow {
+		return decodeFlow(input, args[0], f.Message)
+	}
+	root := queue.Flow{Queue: args[0], Message: f.Message}
+	root.Message.Payload = input
+	return root, nil
 }
 
 // waitRetention leaves time to ask again after --wait was interrupted.

@@ -4,6 +4,7 @@ package enqueue
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -86,6 +87,21 @@ type line struct {
 	text    []byte
 	tooLong bool
 	err     error // a read error; the other fields are empty
+}
+
+func (l line) blank() bool { return !l.tooLong && len(bytes.Trim(l.text, " \t\r")) == 0 }
+
+// message returns the message of a line, which is a payload or an envelope.
+func (l line) message(defaults queue.Message, envelope bool) (queue.Message, error) {
+	switch {
+	case l.tooLong:
+		return queue.Message{}, tooLong()
+	case envelope:
+		return decodeMessage(l.text, defaults)
+	}
+	m := defaults
+	m.Payload = l.text
+	return m, nil
 }
 
 // readLines sends the lines of r until EOF or cancellation. Lines longer than

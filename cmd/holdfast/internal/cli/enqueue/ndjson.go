@@ -3,7 +3,6 @@
 package enqueue
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -121,22 +120,13 @@ func (f *stream) nextLine(ctx context.Context, lines <-chan line) (l line, more,
 
 // add puts a line into the chunk, and commits the chunk when it is full.
 func (f *stream) add(ctx context.Context, l line) error {
-	if l.tooLong {
-		f.refuse(l.number, tooLong())
+	if l.blank() {
 		return nil
 	}
-	if len(bytes.Trim(l.text, " \t\r")) == 0 {
+	m, err := l.message(f.template, f.envelope)
+	if err != nil {
+		f.refuse(l.number, err)
 		return nil
-	}
-	m := f.template
-	m.Payload = l.text
-	if f.envelope {
-		var err error
-		m, err = decodeMessage(l.text, f.template)
-		if err != nil {
-			f.refuse(l.number, err)
-			return nil
-		}
 	}
 	if len(f.chunk) > 0 && f.bytes+len(l.text) > chunkBytes {
 		if err := f.flush(ctx); err != nil {

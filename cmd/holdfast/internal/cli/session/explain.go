@@ -19,7 +19,7 @@ import (
 // or "".
 func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, run string) {
 	run = sess.NextCommand(k, f)
-	text = strings.ReplaceAll(sess.redact(err.Error()), "\n", " ")
+	text = strings.ReplaceAll(sess.Redact(err.Error()), "\n", " ")
 	// These errors follow a sentence that already says more.
 	for _, vague := range []error{queue.ErrInvalid, queue.ErrLeased, errors.ErrUnsupported, server.ErrAddress} {
 		if k.Err == vague || k.Err == clierr.ErrUsage {
@@ -76,7 +76,7 @@ func (sess *Session) Outage(err error) queue.Finding {
 		finding.Code = queue.FindingLowSpace
 		finding.Remedy = "free some space on the store's disk"
 	} else if run != "" {
-		finding.Remedy = "run " + sess.redact(run)
+		finding.Remedy = "run " + sess.Redact(run)
 	}
 	return finding
 }

@@ -18,10 +18,10 @@ var urlInArgument = regexp.MustCompile(`(?s)\w:/.*`)
 // shorter match may be another URL that starts alike.
 const minTruncated = 24
 
-// redact removes from an error text the credentials of every URL on the command
+// Redact removes from an error text the credentials of every URL on the command
 // line. A misplaced URL is echoed by whatever rejects it, possibly quoted,
 // cleaned as a path or truncated.
-func (sess *Session) redact(text string) string {
+func (sess *Session) Redact(text string) string {
 	var echo, replacement string // the longest match
 	for _, arg := range sess.Args {
 		if given := sess.StoreFlag + sess.DirFlag; given != "" && sess.URL.Path() != "" && strings.TrimPrefix(arg, "--store=") == given {
@@ -42,7 +42,7 @@ func (sess *Session) redact(text string) string {
 		return text
 	}
 	before, after, _ := strings.Cut(text, echo)
-	return sess.redact(before) + replacement + sess.redact(after)
+	return sess.Redact(before) + replacement + sess.Redact(after)
 }
 
 // longestPrefixIn returns the longest prefix of s that text contains.
@@ -60,7 +60,7 @@ func (sess *Session) HelpWriter() io.Writer { return helpWriter{sess} }
 type helpWriter struct{ sess *Session }
 
 func (w helpWriter) Write(p []byte) (int, error) {
-	if _, err := w.sess.Out.WriteString(w.sess.redact(string(p))); err != nil {
+	if _, err := w.sess.Out.WriteString(w.sess.Redact(string(p))); err != nil {
 		return 0, err
 	}
 	return len(p), nil

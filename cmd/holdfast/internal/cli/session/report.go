@@ -54,7 +54,7 @@ func (sess *Session) Report(err error) {
 	sess.Flush() // cli.Run reports write errors
 	text, run := sess.explain(err, k, f)
 	for _, field := range []*string{&run, &f.Queue, &f.ID, &f.Receipt, &f.FailedName, &f.Namespace, &f.Path} {
-		*field = sess.redact(*field)
+		*field = sess.Redact(*field)
 	}
 	if sess.JSON {
 		l := ErrorLine{
@@ -63,7 +63,7 @@ func (sess *Session) Report(err error) {
 			Overdue: f.Overdue, Receipts: f.Receipts, Run: run,
 		}
 		if bad, ok := errors.AsType[*queue.FieldError](err); ok {
-			l.Field = sess.redact(bad.Field)
+			l.Field = sess.Redact(bad.Field)
 		}
 		if k.Err == context.Canceled {
 			sess.ErrJSON(stoppedLine{l, run})

@@ -42,6 +42,7 @@ const (
 type command struct {
 	template supervise.Command
 	env      []string // variables that are the same for every message
+	store    string   // its location, which follow-ups must name too
 	result   string   // format of the result; empty: none
 	kinds    []string // that the command handles; none: all
 	log      *slog.Logger
@@ -73,7 +74,8 @@ func (c *command) handle(ctx context.Context, m *worker.Job[json.RawMessage]) er
 	}
 	log := c.log.With("queue", m.Receipt.Queue, "id", m.Receipt.ID)
 	var stdout resultBuffer
-	end, err := c.run(ctx, m.Delivery, &stdout, log)
+	added := &followUps{job: m, store: c.store}
+	end, err := c.run(ctx, m.Delivery, &stdout, added, log)
 	if text := end.LoaderError(); text != "" {
 		err = errors.New(text)
 	}
@@ -111,6 +113,8 @@ func (c *command) handle(ctx context.Context, m *worker.Job[json.RawMessage]) er
 		return commandError("", end)
 	case outputLost, c.result != "" && end.StdoutError != "":
 		return clierr.Wrapf(worker.Snooze(0), "the command's output was lost: %s", end.StdoutError)
+	case added.refusal() != nil:
+		return fmt.Errorf("the command succeeded, but a follow-up was refused: %w", added.refusal())
 	case c.result != "":
 		result, err := stdout.value(c.result)
 		if err != nil {
@@ -157,7 +161,7 @@ func (c *command) lock(id string) (unlock func()) {
 	}
 }
 
-func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, log *slog.Logger) (supervise.Result, error) {
+func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, added *followUps, log *slog.Logger) (supervise.Result, error) {
 	cmd, r := c.template, d.Receipt
 	cmd.Stdin = d.Payload
 	if c.result != "" {
@@ -179,8 +183,8 @@ func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, l
 		defer time.AfterFunc(cmd.Timeout, stopSteps).Stop()
 	}
 	steps := "" // hides the variable of an outer worker
-	if server, err := serveSteps(stopping, c.socketDirs); err != nil {
-		c.warnNoSteps.Do(func() { log.Warn(`the job cannot use "holdfast step"`, "error", err) })
+	if server, err := serveSteps(stopping, c.socketDirs, added); err != nil {
+		c.warnNoSteps.Do(func() { log.Warn(`the job cannot use "holdfast step" or follow-ups`, "error", err) })
 	} else {
 		steps = server.variable()
 		defer server.close()

@@ -36,6 +36,8 @@ type (
 		Token  string // identifies the attempt, in case its socket's name is used again
 		Name   string
 		Parent string // the Call of the step whose command runs this one, if any
+
+		FollowUp bool // this is not a step: a followUpRequest comes next
 	}
 	stepReply struct {
 		Run    bool
@@ -78,24 +80,26 @@ func socketDirs(getenv func(string) string) []string {
 	return slices.Compact(append(dirs, "/tmp", "/dev/shm"))
 }
 
-// A stepServer answers the steps of one attempt. Each attempt has its own socket,
-// so an idle worker has none, and cleaning the temporary directory cannot break
-// later attempts.
+// A stepServer answers the steps and follow-ups of one attempt. Each attempt has
+// its own socket, so an idle worker has none, and cleaning the temporary directory
+// cannot break later attempts.
 type stepServer struct {
 	ctx      context.Context // the handler's; it ends before the job is told to stop
 	token    string
 	listener *usersocket.Listener
 	serving  sync.WaitGroup
 	calls    sync.Map // a stepReply's Call → the context of that step
+
+	followUps *followUps
 }
 
 // serveSteps admits steps until ctx ends. Its socket is under one of dirs.
-func serveSteps(ctx context.Context, dirs []string) (*stepServer, error) {
+func serveSteps(ctx context.Context, dirs []string, followUps *followUps) (*stepServer, error) {
 	listener, err := usersocket.Listen(dirs)
 	if err != nil {
 		return nil, err
 	}
-	s := &stepServer{ctx: ctx, token: rand.Text(), listener: listener}
+	s := &stepServer{ctx: ctx, token: rand.Text(), listener: listener, followUps: followUps}
 	s.serving.Go(s.accept)
 	return s, nil
 }
@@ -124,12 +128,13 @@ func (s *stepServer) accept() {
 	}
 }
 
-// serve runs one step. It ignores write errors: a client that has gone sends no
-// report, and has no use for a reply.
+// serve runs one step, or receives follow-ups. It ignores write errors: a client
+// that has gone sends no report, and has no use for a reply.
 func (s *stepServer) serve(conn net.Conn) {
 	defer conn.Close()
 	defer context.AfterFunc(s.ctx, func() { conn.SetDeadline(time.Now().Add(time.Second)) })()
-	in := json.NewDecoder(io.LimitReader(conn, maxStepRead))
+	limited := &io.LimitedReader{R: conn, N: maxStepRead}
+	in := json.NewDecoder(limited)
 	out := json.NewEncoder(conn)
 	var request stepRequest
 	if in.Decode(&request) != nil {
@@ -137,6 +142,11 @@ func (s *stepServer) serve(conn net.Conn) {
 	}
 	if request.Token != s.token {
 		out.Encode(stepReply{Error: "the attempt has ended"})
+		return
+	}
+	if request.FollowUp {
+		limited.N = maxFollowUpRead
+		out.Encode(s.followUps.receive(s.ctx, in))
 		return
 	}
 

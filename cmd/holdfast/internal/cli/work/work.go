@@ -63,6 +63,7 @@ HOLDFAST_ID. Its exit status decides what happens to the message:
 
 After HTTP 429, use: echo "pause-group 60" >&2; exit 75
 A long job can resume after a crash; see "holdfast step --help".
+A job adds more work with "holdfast enqueue --follow-up".
 
 With --until-idle or --until-complete, the worker exits with 0 even if messages
 failed. If it met a damaged payload, it does its other work and exits with 3.
@@ -185,7 +186,7 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 			Stdout: stdout, Stderr: stderr, TempDirs: tempDirs(sess.URL),
 		},
 		env: []string{"HOLDFAST_STORE=" + sess.URL.Raw(), "HOLDFAST_DIR=" + sess.Dir, "HOLDFAST_LEASE=" + w.options.Lease.String()},
-		log: log, drain: w.drain, result: w.result, kinds: w.kinds,
+		log: log, drain: w.drain, result: w.result, kinds: w.kinds, store: sess.Location(),
 		maxDelay:   cmp.Or(w.options.Retry.Max, max(w.options.Retry.Base, rules.DefaultMaxDelay)),
 		mustStart:  w.untilComplete || w.untilIdle,
 		socketDirs: socketDirs(os.Getenv),
