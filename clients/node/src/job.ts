@@ -1,7 +1,9 @@
 import type { Body, Posts, Reply, Schemas } from "./api.js";
 import { pause, Stopwatch } from "./connection.js";
+import type { Message } from "./enqueue.js";
 import { checkSize, HoldfastError, isLost, isTemporary } from "./errors.js";
 import { storedError } from "./failure.js";
+import { FollowUps } from "./followups.js";
 import { causes, Fail, Interrupted, Pause, PauseGroup, Release, RetryAfter, Snooze, verdictIn } from "./verdicts.js";
 import { retryDelayMs, type Settings } from "./workoptions.js";
 
@@ -20,6 +22,18 @@ export interface Job<Payload = unknown, Checkpoint = unknown>
    * the lease is lost. Saves are applied in the order of the calls.
    */
   saveCheckpoint(checkpoint: Checkpoint): Promise<void>;
+
+  /**
+   * Attaches a message, as for `enqueue`, without sending anything. If the handler
+   * returns, it is enqueued in the same commit as the ack, regardless of the queue's
+   * max_pending. On any other end it is dropped. An attempt may add 10,000 messages
+   * or 32 MiB.
+   *
+   * It throws a HoldfastError for a malformed message, beyond those limits, and after
+   * the handler has ended. If it has thrown, or the server refuses a follow-up,
+   * nothing is enqueued and the attempt counts as a failure.
+   */
+  followUp<Next>(queue: string, message: Message<Next>): void;
 
   /** Aborts with an {@link Interrupted} when the handler should give up and throw. */
   signal: AbortSignal;
@@ -61,6 +75,7 @@ export class Attempt {
   readonly #job: Job;
   readonly #interrupted = new AbortController();
   readonly #renewals = new AbortController();
+  readonly #followUps = new FollowUps();
   #returned = false;
 
   /** The JSON text of the checkpoint that was delivered. */
@@ -86,6 +101,12 @@ export class Attempt {
       ...delivery,
       signal: this.#interrupted.signal,
       saveCheckpoint: (checkpoint) => this.#save(checkpoint),
+      followUp: (queue, message) => {
+        if (this.#returned) {
+          throw new HoldfastError("invalid", "followUp: the handler has ended; await the code that adds follow-ups");
+        }
+        this.#followUps.add(queue, message);
+      },
       setProgress: (progress) => {
         checkSize("the progress", progress, maxProgressBytes);
         this.#progress = snapshot(progress);
@@ -189,10 +210,16 @@ export class Attempt {
     } catch (error) {
       return fail(error);
     }
+    const { messages, refusal } = this.#followUps;
+    if (refusal) return this.#retry(refusal);
     try {
-      await this.#host.send("ack", { receipt: this.#receipt, result });
+      const follow_ups = messages.length > 0 ? messages : undefined;
+      await this.#host.send("ack", { receipt: this.#receipt, result, follow_ups });
     } catch (error) {
       if (isTemporary(error)) return this.#giveBack(new Snooze(fullDelayMs));
+      if (messages.length > 0 && refusesFollowUps(error)) {
+        return this.#retry(new Error("a follow-up was refused", { cause: error }));
+      }
       if (!isInvalid(error)) throw error;
       await fail(error);
     }
@@ -245,4 +272,11 @@ function snapshot(value: unknown): unknown {
 
 function isInvalid(error: unknown): boolean {
   return error instanceof HoldfastError && (error.status === 400 || error.status === 413);
+}
+
+/** Reports whether an ack with follow-ups was refused because of them. */
+function refusesFollowUps(error: unknown): boolean {
+  if (!(error instanceof HoldfastError) || error.field === "result") return false;
+  if (error.body?.refused) return true;
+  return isInvalid(error) || (error.status === 409 && !isLost(error));
 }
