@@ -64,7 +64,8 @@ var (
 
 	// ErrQueueFull is returned when an enqueue would exceed the queue's
 	// Settings.MaxPending. It does not match ErrFull. Nothing was changed, and the
-	// call can succeed once workers have claimed messages.
+	// call can succeed once workers have claimed messages. A handler should add
+	// follow-ups with worker.Job.OnAck instead, which are exempt.
 	ErrQueueFull = errors.New("the queue is full")
 )
 

@@ -78,7 +78,7 @@ func (j judge) queue(q QueueFacts) {
 		j.Add(queue.Finding{
 			Code: queue.FindingQueueFull, Severity: queue.Warning, Queue: q.Name,
 			Detail: fmt.Sprintf("enqueues are refused because the queue has %s and allows %d", counted(q.Status.Pending, "pending message"), limit),
-			Remedy: "add workers, or raise the limit: holdfast set --queue " + q.Name + " max_pending=N",
+			Remedy: useFollowUps + "; otherwise add workers, or raise the limit: holdfast set --queue " + q.Name + " max_pending=N",
 		})
 	}
 	if q.Unhandled > 0 {

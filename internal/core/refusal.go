@@ -80,8 +80,14 @@ func flowFailed(root queue.Ref, namespace, failedName string) error {
 	return &queue.FailedFlowError{Root: root, Namespace: namespace, FailedName: failedName}
 }
 
+// useFollowUps is the remedy for jobs that enqueue into a full queue. Waiting
+// does not help them if they are what fills it.
+const useFollowUps = "in a job, add follow-ups, which are exempt " +
+	"(enqueue --follow-up in a script, OnAck in Go, followUp in Node, follow_ups in an HTTP ack)"
+
 func queueFull(name string, limit int64) error {
-	return fmt.Errorf("queue %s allows %d pending messages; try again later, enqueue fewer at once or raise the limit: %w", name, limit, queue.ErrQueueFull)
+	return fmt.Errorf("queue %s allows %d pending messages; try again later, enqueue fewer at once or raise the limit; %s: %w",
+		name, limit, useFollowUps, queue.ErrQueueFull)
 }
 
 func tooLate(name, id string, notAfter int64) error {
