@@ -22,7 +22,8 @@ type Attempt struct {
 	Ended   AttemptEnd // empty while the attempt runs
 	Delayed bool       // it was released with a delay, as by worker.Snooze
 
-	// Error says why it was retried, failed or reaped, truncated to 256 bytes.
+	// Error says why it did not complete, truncated to 256 bytes. It is empty if
+	// the call that ended it gave no reason.
 	Error string
 }
 

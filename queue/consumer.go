@@ -57,14 +57,15 @@ type Consumer interface {
 	// SaveCheckpoint stores a JSON value of at most 64 KiB with a claimed message,
 	// in place of the previous one. Every later attempt of this generation gets it
 	// as Delivery.Checkpoint, also after Reprocess. The receipt, the lease, the
-	// attempt number and the failure count stay as they are. worker.Step is built
-	// on it. A message has either steps or a checkpoint of your own: replacing one
+	// fence and the attempt number stay as they are. worker.Step is built on
+	// it. A message has either steps or a checkpoint of your own: replacing one
 	// with the other is refused with ErrInvalidPayload. A message with a checkpoint
 	// has started, so its NotAfter no longer applies.
 	//
-	// If the bytes differ from the stored ones, earlier expiries stop counting
-	// towards MaxExpiries; see [ReapOptions]. Saving the same bytes changes
-	// nothing, so the call may be repeated. Errors: *FieldError, ErrFull.
+	// If the bytes differ from the stored ones, the message has made progress: its
+	// failures, expiries and snoozes are counted again from this attempt on; see
+	// [RetryOptions] and [ReapOptions]. Saving the same bytes changes nothing, so
+	// the call may be repeated. Errors: *FieldError, ErrFull.
 	SaveCheckpoint(ctx context.Context, r Receipt, checkpoint []byte) error
 
 	// Migrate replaces the payload of a claimed message with what f returns for

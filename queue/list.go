@@ -34,6 +34,8 @@ type Entry struct {
 	Uncounted             uint64 // attempts that were released or unhandled, or came before a reprocess
 	Expiries              uint64 // attempts that were reaped
 	UncountedExpiries     uint64 // as in Delivery
+	EarlierFailures       uint64 // as in Delivery
+	Snoozes               uint64 // as in Delivery
 	Error                 string // the last error; empty: none
 	PayloadBytes          int64
 	Location              string // where the engine keeps the payload, for debugging; may be empty

@@ -188,9 +188,14 @@ type Delivery struct {
 	NotAfter   time.Time // from then on the attempt must not start; zero: none
 	Error      string    // the last error; empty: none
 
-	// Failures counts the earlier attempts that count towards MaxFailures.
-	// Releases and lease expiries do not.
-	Failures uint64
+	// Failures counts the failed attempts since the checkpoint last changed, which
+	// decide the retry delay and count towards MaxFailures. Releases and lease
+	// expiries are not failures. EarlierFailures counts those before that change.
+	// Reprocessing resets these two and the other counts below.
+	Failures        uint64
+	EarlierFailures uint64
+
+	Snoozes  uint64 // releases with ReleaseOptions.Snooze since the checkpoint last changed
 	Expiries uint64 // claims of this generation that ended by reaping
 
 	// Checkpoint is the JSON value that an earlier attempt last passed to
@@ -213,7 +218,16 @@ type Claimed struct {
 
 // ReleaseOptions configures Release.
 type ReleaseOptions struct {
-	Delay time.Duration // until the message is due again (a snooze). Zero: at once
+	Delay time.Duration // until the message is due again. Zero: at once
+
+	// Error says why the attempt ended. The message's history keeps the first 256
+	// bytes. Its last error does not change. Empty: no reason.
+	Error string
+
+	// Snooze counts the release in Delivery.Snoozes, from which a worker can compute
+	// a delay that grows. Set it if the job could not proceed and asked to be tried
+	// later, but not for a planned wait or a shutdown.
+	Snooze bool
 
 	// Unhandled records that the worker has no handler for the message's kind.
 	// Health reports that until the message is claimed again.
@@ -222,9 +236,19 @@ type ReleaseOptions struct {
 
 // RetryOptions configures Retry.
 type RetryOptions struct {
-	Delay       time.Duration // until the message is due again. Zero: at once
-	MaxFailures uint64        // fail the message at this many failures, including this one. Zero: 20
-	Error       string        // new last error, truncated to 1 KiB. Empty: keep the previous one
+	Delay time.Duration // until the message is due again. Zero: at once
+
+	// FirstDelay replaces Delay if this is the first failure since the checkpoint
+	// last changed. It is for a caller that has computed Delay from
+	// Delivery.Failures, and cannot tell whether the attempt has saved a checkpoint
+	// since. Zero: always use Delay.
+	FirstDelay time.Duration
+
+	// MaxFailures fails the message at this many failures since its checkpoint last
+	// changed, including this one, and at 100 times as many in total. Zero: 20.
+	MaxFailures uint64
+
+	Error string // new last error, truncated to 1 KiB. Empty: keep the previous one
 }
 
 // Returned is the result of Retry or Reap for one message.
@@ -235,6 +259,10 @@ type Returned struct {
 	Expired    bool      // its NotAfter had passed, and it has now ended
 	NotBefore  time.Time // when it is due again; zero: at once
 	Attempt    uint64    // of the claim that ended
+
+	// Failures is set by Retry, unless the message was cancelled. It counts those
+	// since the checkpoint last changed, including this one.
+	Failures uint64
 
 	// Set by Reap.
 	Cause    ReapCause // why the lease ended

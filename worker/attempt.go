@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"example.com/holdfast/internal/validate"
@@ -25,9 +26,16 @@ type attempt struct {
 // startAttempt runs a handler in a new goroutine and calls done exactly once,
 // even if the handler or a method of its error panics or calls runtime.Goexit.
 func startAttempt(ctx context.Context, host Host, d queue.Delivery, run rawHandler, p RetryPolicy, done func(verdict)) {
-	failures := d.Failures
 	a := &attempt{host: host}
-	save := func(checkpoint []byte) error { return host.SaveCheckpoint(ctx, checkpoint) }
+	var advanced atomic.Bool
+	failures := func() failureCount { return failuresOf(&d, advanced.Load()) }
+	save := func(checkpoint []byte) error {
+		if err := host.SaveCheckpoint(ctx, checkpoint); err != nil {
+			return err
+		}
+		advanced.Store(true)
+		return nil
+	}
 	a.steps = journal{receipt: d.Receipt, host: host, checkpoint: d.Checkpoint, save: save, attached: &a.attached}
 	job := &Job[json.RawMessage]{Delivery: d, ID: d.Receipt.ID, Value: d.Payload, attempt: a}
 	go func() {
@@ -35,7 +43,7 @@ func startAttempt(ctx context.Context, host Host, d queue.Delivery, run rawHandl
 		decided := false
 		defer func() {
 			if v.action == "" { // formatting the panic value called Goexit
-				v = failed(&PanicError{Goexit: true}, "the handler panicked with a value that cannot be formatted", p, failures).capped(failures)
+				v = failed(&PanicError{Goexit: true}, "the handler panicked with a value that cannot be formatted", p, failures()).capped()
 				v.panicked = true
 			}
 			done(v)
@@ -44,11 +52,11 @@ func startAttempt(ctx context.Context, host Host, d queue.Delivery, run rawHandl
 			// recover returns nil only for Goexit, because panic(nil) becomes a
 			// *runtime.PanicNilError.
 			if value := recover(); !decided {
-				v = verdictForPanic(&PanicError{Value: value, Goexit: value == nil, Stack: callStack()}, p, failures)
+				v = verdictForPanic(&PanicError{Value: value, Goexit: value == nil, Stack: callStack()}, p, failures())
 			}
 		}()
 		checkpoint, err := a.steps.end(run(context.WithValue(ctx, journalKey{}, &a.steps), job))
-		v = verdictFor(ctx, err, &d, &a.attached, p)
+		v = verdictFor(ctx, err, &d, &a.attached, p, failures())
 		if v.sleeps {
 			v.checkpoint = checkpoint
 		}

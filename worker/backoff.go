@@ -12,6 +12,11 @@ import (
 // The delay is uniformly random in [0, min(Max, Base·2ⁿ)], where n is the
 // number of earlier failures ("full jitter"). By default the first delay is at
 // most 2 s, the second at most 4 s, and the twelfth and later ones at most 1 h.
+//
+// Progress resets the delay and both limits: they count only what has happened
+// since the message's checkpoint last changed, as it does with each [Step]. A
+// failure in the attempt that changed it is the first. At 100 times MaxFailures
+// or MaxExpiries since its last reprocess, a message fails all the same.
 type RetryPolicy struct {
 	Base time.Duration // zero: the shorter of 2 s and Max
 	Max  time.Duration // zero: the longer of 1 h and Base
@@ -25,9 +30,6 @@ type RetryPolicy struct {
 	// the worker one expiry, so a message runs alone after its second, and always
 	// on the attempt that would fail it. With 1 there is no such attempt, and a
 	// crash fails them all. Zero: 10.
-	//
-	// Both counts start again whenever the message's checkpoint changes, as it does
-	// with each [Step]. At 100 times MaxExpiries in total, it fails all the same.
 	MaxExpiries uint64
 }
 

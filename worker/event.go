@@ -90,7 +90,7 @@ type Event struct {
 	Group       string // queue.Message.Group, of a claimed message
 
 	Action     Action        // requested by the handler; empty if it has not returned
-	Failures   uint64        // of the message, including this one
+	Failures   uint64        // of the message since its checkpoint last changed, including this one
 	Expiries   uint64        // of a reaped message
 	Delay      time.Duration // see the event's kind
 	FailedName string        // set if the message is now failed
@@ -142,7 +142,7 @@ func (e Event) level() slog.Level {
 		}
 		return slog.LevelWarn
 	case EventCompleted, EventReleased:
-		if e.Action == ActionDiscard || e.Action == ActionPause {
+		if e.Err != nil { // the reason for a discard or a release
 			return slog.LevelInfo
 		}
 	case EventRetried, EventCancelled, eventDraining, eventStoreAnswered:

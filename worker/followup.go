@@ -77,9 +77,9 @@ func (s *settler) refuseFollowUp(m *claim, index int, err error) {
 // failAttempt replaces a settlement that the store has refused with a failure.
 func (s *settler) failAttempt(m *claim, err error) {
 	m.uncertain = false // an earlier try would have been refused too
-	v := failed(err, err.Error(), m.source.o.Retry, m.d.Failures)
+	v := failed(err, err.Error(), m.source.o.Retry, failuresOf(&m.d, m.advanced.Load()))
 	if a := directiveIn(err); a != nil {
 		v = a.verdict(v)
 	}
-	m.settleAs(v.capped(m.d.Failures), s.o.Random)
+	m.settleAs(v.capped(), s.o.Random)
 }

@@ -29,7 +29,8 @@ import (
 // never hides a failure.
 //
 // A panic or runtime.Goexit is an ordinary error. The error's text, cut at 1 KiB,
-// is stored as the message's last error: keep payloads and secrets out of it.
+// is logged and stored as the message's last error. The text of a snooze or a pause
+// is logged and kept in its history. Keep payloads and secrets out of both.
 //
 // The handler should return when its context is cancelled. context.Cause is
 // then queue.ErrLost, [ErrCancelled], [ErrTimeout] or [ErrDraining]. The handler
@@ -102,7 +103,12 @@ func severity(a directive) int {
 }
 
 // Snooze returns a handler result that delivers the message again after d
-// without counting a failure. A negative d means 0.
+// without counting a failure. A negative d means 0. Wrap it to give the log and the
+// message's history a reason:
+//
+//	return fmt.Errorf("%v: %w", err, worker.Snooze(time.Minute))
+//
+// For a delay that grows, compute d from the job's Snoozes.
 func Snooze(d time.Duration) error { return snooze{bounded(d)} }
 
 type snooze struct{ delay time.Duration }
@@ -129,6 +135,7 @@ func (a *retryAfter) Error() string { return a.err.Error() }
 func (a *retryAfter) Unwrap() error { return a.err }
 
 func (a *retryAfter) verdict(v verdict) verdict {
+	v.firstMost = 0
 	v.least = a.delay
 	v.most = a.delay
 	return v

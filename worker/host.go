@@ -38,7 +38,7 @@ type Settlement struct {
 	// the pause. Both are zero for ActionFail.
 	DelayMin, DelayMax time.Duration
 
-	Error  string // the text to store as the last error, if any
+	Error  string // why the attempt ended, unless it succeeded
 	Result []byte // the JSON result for ActionAck, if any
 
 	// Settle is the change that ends the claim, with the longest delay. The store

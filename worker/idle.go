@@ -136,7 +136,7 @@ func (u *untilIdle) snoozeAgain(m *claim) bool {
 		return false
 	}
 	delay := bounded(time.Second + u.clock.now.Sub(u.began))
-	m.settleAs(snooze{delay}.verdict(verdict{}), u.o.Random)
+	m.settleAs(snooze{delay}.verdict(verdict{cause: "not started: it has already snoozed in this run"}), u.o.Random)
 	return true
 }
 

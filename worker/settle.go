@@ -1,9 +1,11 @@
 package worker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -55,6 +57,8 @@ func (s *settler) settled(m *claim, r queue.Returned) {
 	e.Elapsed = m.elapsed
 	e.Err = v.err
 	e.Delay = m.delay
+	e.Failures = failuresOf(&m.d, m.advanced.Load()).recent
+	cause := v.line()
 	switch v.action {
 	case ActionUnhandled:
 		e.Kind = EventUnhandled
@@ -62,11 +66,21 @@ func (s *settler) settled(m *claim, r queue.Returned) {
 		e.Kind = EventReleased
 	case ActionRetry, ActionFail:
 		e.Kind = EventRetried
-		e.Failures++
+		// The store also knows of a checkpoint that the handler has saved itself.
+		e.Failures = cmp.Or(r.Failures, v.failures.recent)
+		if r.Failures == 1 {
+			e.Delay = cmp.Or(v.firstDelay(m.delay), m.delay)
+		}
+		if r.Failures > 0 && r.FailedName == "" {
+			e.Action = ActionRetry
+		}
 	}
 	if r.FailedName != "" || m.uncertain && v.action == ActionFail {
 		e.Kind = EventFailed
 		e.FailedName = r.FailedName
+		if v.action == ActionFail && e.Failures < v.maxFailures {
+			cause = rules.TotalFailuresError(v.failures.total(), cause)
+		}
 		e.Delay = 0
 	}
 	if r.Expired {
@@ -77,7 +91,7 @@ func (s *settler) settled(m *claim, r queue.Returned) {
 		e.Failures = m.d.Failures
 		e.Delay = 0
 	}
-	s.events.emit(e, v.line())
+	s.events.emit(e, cause)
 	if r.Expired {
 		s.events.emit(eventFor(EventExpired, m), "")
 	}

@@ -54,7 +54,7 @@ type isolation struct {
 // lastAttempt reports whether a message that was reaped before fails at its
 // next expiry.
 func (s *source) lastAttempt(expiries, uncounted uint64) bool {
-	return expiries > 0 && rules.TooManyExpiries(expiries+1, uncounted, s.o.Retry.MaxExpiries)
+	return expiries > 0 && rules.TooMany(expiries+1, uncounted, s.o.Retry.MaxExpiries)
 }
 
 func (s *source) suspects(expiries, uncounted uint64) bool {

@@ -204,9 +204,9 @@ func interruptedAttempts(t *testing.T) {
 		h    Handler[string]
 		want Settlement
 	}{
-		{"drained", drained, wait, Settlement{Action: ActionRelease, Error: "send: context canceled"}},
+		{"drained", drained, wait, Settlement{Action: ActionRelease, Error: "the worker is shutting down: send: context canceled"}},
 		{"drained, inside of a Fail", drained, func(ctx context.Context, m *Job[string]) error { return Fail(wait(ctx, m)) },
-			Settlement{Action: ActionRelease, Error: "send: context canceled"}},
+			Settlement{Action: ActionRelease, Error: "the worker is shutting down: send: context canceled"}},
 		{"drained, the cause returned", drained, func(ctx context.Context, m *Job[string]) error { return context.Cause(ctx) },
 			Settlement{Action: ActionRelease, Error: "the worker is shutting down"}},
 		{"drained, another error", drained, func(context.Context, *Job[string]) error { return errFlaky },

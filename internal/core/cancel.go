@@ -43,13 +43,18 @@ func (q *queueTx) cancel(id, generation string) (found, running bool) {
 }
 
 // finishIfCancelled ends the front message if it was cancelled while leased.
-// Every way to end a lease, except an ack, starts with it.
-func (q *queueTx) finishIfCancelled(id string, s Slot) bool {
-	marked := s.front().meta().Cancelled
-	if marked {
-		q.finish(id, s, s.front(), &q.Counters.Cancelled, cancelled(byCancel))
+// Every way to end a lease, except an ack, starts with it. If the message is
+// retained, its history keeps cause as the reason why the attempt ended.
+func (q *queueTx) finishIfCancelled(id string, s Slot, cause string) bool {
+	m := s.front()
+	if !m.meta().Cancelled {
+		return false
 	}
-	return marked
+	q.finish(id, s, m, &q.Counters.Cancelled, cancelled(byCancel))
+	if cause != "" && q.findRetained(id, m.Generation) != nil {
+		q.recordAttempt(id, m, string(queue.Cancelled), cause)
+	}
+	return true
 }
 
 // dropChildren leaves the child notes of m to a sweep, which deletes them unless

@@ -24,11 +24,15 @@ func (tx *Tx) saveCheckpoint(r queue.Receipt, checkpoint []byte) error {
 			return mixedCheckpoint()
 		}
 	}
+	running := unreaped(*s.Claimed)
 	// A job that resumes has started in time.
 	m := s.Claimed.withoutNotAfter().edited(func(x *Meta) {
 		x.Checkpoint = newPayload(checkpoint)
-		// The expiry of this attempt counts, whether it comes before or after.
-		x.UncountedExpiries = unreaped(*s.Claimed).Expiries
+		// Progress restarts the counts. The end of this attempt is the first to
+		// count, even if a reap has come before the save.
+		x.UncountedExpiries = running.Expiries
+		x.EarlierFailures = running.failures() - 1
+		x.Snoozes = 0
 	})
 	q.putSlot(r.ID, s, Slot{s.Pending, m})
 	return nil

@@ -49,7 +49,7 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 		}
 		id := candidates[0].id
 		s, m := q.resolve(candidates[0])
-		if q.finishIfCancelled(id, s) { // a copy has dropped its lease
+		if q.finishIfCancelled(id, s, "") { // a copy has dropped its lease
 			return out, true
 		}
 		if tx.late(m) { // expireFirst has not reached it
@@ -148,7 +148,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 		m.Expiries++
 		q.Counters.Reaped++
 	}
-	failures := m.failures()
+	failures := m.recentFailures()
 	m.Attempts = increment(m.Attempts, "the attempt number")
 	m.NotBefore = 0
 	m.DelayedAt = 0
@@ -165,7 +165,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 		Receipt: tx.receipt(q.name, id, &m), Payload: payload, Key: m.Key, Group: m.meta().Group,
 		Fence: m.Lease.Fence, Deadline: optionalTime(m.Lease.Deadline),
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), NotAfter: optionalTime(m.meta().NotAfter), Error: m.LastError,
-		Failures: failures, Expiries: m.Expiries,
+		Failures: failures, EarlierFailures: m.meta().EarlierFailures, Snoozes: m.meta().Snoozes, Expiries: m.Expiries,
 		Checkpoint: checkpoint, UncountedExpiries: m.meta().UncountedExpiries,
 		Kind: m.meta().Kind, Headers: maps.Clone(m.meta().Headers), Children: m.meta().Children,
 	})

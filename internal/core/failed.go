@@ -10,7 +10,7 @@ import (
 
 func (tx *Tx) fail(r queue.Receipt, o queue.FailOptions) (string, error) {
 	q, s, err := tx.claimed(r)
-	if err != nil || q.finishIfCancelled(r.ID, s) {
+	if err != nil || q.finishIfCancelled(r.ID, s, o.Error) {
 		return "", err
 	}
 	name := cmp.Or(o.As, r.ID)
@@ -122,9 +122,11 @@ func (tx *Tx) reprocess(ref queue.Ref, o queue.ReprocessOptions) error {
 	m.Returned = reprocessed
 	m.Uncounted = m.Attempts
 	m.Expiries = 0
-	if m.meta().Checkpoint != nil {
+	if m.Meta != nil {
 		m = *m.edited(func(x *Meta) {
 			x.UncountedExpiries = 0
+			x.EarlierFailures = 0
+			x.Snoozes = 0
 			if o.FromStart {
 				x.Checkpoint = nil
 			}

@@ -39,6 +39,8 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 	e.LostChild = x.LostChild
 	e.Doubtful = x.Doubtful
 	e.UncountedExpiries = x.UncountedExpiries
+	e.EarlierFailures = x.EarlierFailures
+	e.Snoozes = x.Snoozes
 	e.Progress = m.progress()
 	e.Cancelling = x.Cancelled
 	if m.leased() {

@@ -41,6 +41,8 @@ type Meta struct {
 
 	Checkpoint        *Payload `json:"checkpoint,omitzero"`
 	UncountedExpiries uint64   `json:"uncounted_expiries,omitzero"` // before the checkpoint last changed
+	EarlierFailures   uint64   `json:"earlier_failures,omitzero"`   // before the checkpoint last changed
+	Snoozes           uint64   `json:"snoozes,omitzero"`            // since the checkpoint last changed
 
 	Migrations uint64 `json:"migrations,omitzero"` // how often Migrate has replaced the payload
 

@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"example.com/holdfast/internal/rules"
@@ -95,23 +94,16 @@ func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries u
 	q.Counters.Reaped++
 	out := queue.Returned{Queue: q.name, ID: id, Attempt: m.Attempts, Cause: cause, Expiries: m.Expiries}
 	out.UncountedExpiries = m.meta().UncountedExpiries
-	out.Cancelled = q.finishIfCancelled(id, s)
+	out.Cancelled = q.finishIfCancelled(id, s, reapErrors[cause])
 	if out.Cancelled {
 		return out
 	}
 	q.recordAttempt(id, s.Claimed, reaped, reapErrors[cause])
-	if !rules.TooManyExpiries(m.Expiries, out.UncountedExpiries, maxExpiries) {
+	if !rules.TooMany(m.Expiries, out.UncountedExpiries, maxExpiries) {
 		q.putSlot(id, s, Slot{s.Pending, &m})
 		return out
 	}
-	reason := fmt.Sprintf("lease expired %d times", m.Expiries)
-	if out.UncountedExpiries > 0 {
-		reason += fmt.Sprintf(", %d of them since the checkpoint last changed", m.Expiries-out.UncountedExpiries)
-	}
-	if m.LastError != "" {
-		reason += "; last error: " + m.LastError
-	}
-	m.LastError = rules.CutError(reason)
+	m.LastError = rules.ExpiriesError(m.Expiries, out.UncountedExpiries, maxExpiries, m.LastError)
 	out.FailedName = q.giveUp(id, s, m)
 	return out
 }

@@ -168,8 +168,12 @@ const (
 
 func (m *Message) leased() bool { return m.Lease != nil && m.Returned == "" }
 
-// failures returns the number of attempts that count towards MaxFailures.
+// failures returns the number of failed attempts since the last reprocess. It
+// includes an attempt that is running.
 func (m *Message) failures() uint64 { return m.Attempts - m.Uncounted - m.Expiries }
+
+// recentFailures returns those of the failures since the checkpoint last changed.
+func (m *Message) recentFailures() uint64 { return m.failures() - m.meta().EarlierFailures }
 
 // Payload holds a message's bytes or their location. Transitions set Size and
 // Data. An engine that stores payloads elsewhere replaces Data with a location
@@ -296,7 +300,9 @@ func (m *Message) validAttempts() bool {
 		return false
 	case m.Uncounted+m.Expiries > m.Attempts:
 		return false
-	case m.leased() && m.failures() == 0: // the running attempt counts
+	case m.meta().EarlierFailures > m.failures() || m.meta().Snoozes > m.Uncounted:
+		return false
+	case m.leased() && m.recentFailures() == 0: // the running attempt counts
 		return false
 	case m.Returned == reaped && m.Expiries == 0:
 		return false

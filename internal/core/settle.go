@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
 
@@ -72,10 +73,10 @@ func (tx *Tx) release(r queue.Receipt, o queue.ReleaseOptions) (out queue.Return
 }
 
 func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
-	if q.finishIfCancelled(id, s) {
+	if q.finishIfCancelled(id, s, o.Error) {
 		return
 	}
-	q.recordAttempt(id, s.Claimed, releaseEnding(o), "")
+	q.recordAttempt(id, s.Claimed, releaseEnding(o), o.Error)
 	m := unreaped(*s.Claimed)
 	m.Returned = released
 	m.Lease = nil
@@ -85,6 +86,9 @@ func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
 	q.tx.trackUnhandled(&m)
 	q.tx.setDelay(&m, o.Delay)
 	m.Uncounted++
+	if o.Snooze {
+		m = *m.edited(func(x *Meta) { x.Snoozes++ })
+	}
 	q.Counters.Released++
 	q.putSlot(id, s, Slot{s.Pending, &m})
 }
@@ -107,13 +111,17 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 		return queue.Returned{}, err
 	}
 	out := queue.Returned{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt}
-	out.Cancelled = q.finishIfCancelled(r.ID, s)
+	out.Cancelled = q.finishIfCancelled(r.ID, s, o.Error)
 	if out.Cancelled {
 		return out, nil
 	}
 	m := unreaped(*s.Claimed)
 	m.LastError = cmp.Or(tx.cause(o.Error), m.LastError)
-	if m.failures() >= o.MaxFailures {
+	out.Failures = m.recentFailures()
+	if rules.TooMany(m.failures(), m.meta().EarlierFailures, o.MaxFailures) {
+		if out.Failures < o.MaxFailures {
+			m.LastError = rules.TotalFailuresError(m.failures(), m.LastError)
+		}
 		q.recordAttempt(r.ID, s.Claimed, string(queue.Failed), o.Error)
 		out.FailedName = q.giveUp(r.ID, s, m)
 		return out, nil
@@ -122,6 +130,9 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 	m.Returned = retried
 	m.Lease = nil
 	tx.trackUnhandled(&m)
+	if out.Failures == 1 {
+		o.Delay = cmp.Or(o.FirstDelay, o.Delay)
+	}
 	tx.setDelay(&m, o.Delay)
 	q.Counters.Retried++
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})

@@ -51,7 +51,8 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		kind = Grow
 		err = validate.Ref(c.Ref)
 	case queue.ReleaseChange:
-		_, err = validate.ReleaseOptions(c.Options)
+		c.Options, err = validate.ReleaseOptions(c.Options)
+		change = c
 		err = cmp.Or(rules.CheckReceipt(c.Receipt), err)
 	case queue.RetryChange:
 		c.Options, err = validate.RetryOptions(c.Options)

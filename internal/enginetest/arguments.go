@@ -54,10 +54,10 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		c := queue.AckChange{Receipt: r, Result: p.value()}
 		return c, "Update", []any{c}
 	case kind < 18:
-		o := queue.ReleaseOptions{Delay: p.delay(), Unhandled: p.IntN(3) == 0}
+		o := queue.ReleaseOptions{Delay: p.delay(), Error: p.text(), Snooze: p.flip(), Unhandled: p.IntN(3) == 0}
 		return queue.ReleaseChange{Receipt: r, Options: o}, "Release", []any{r, o}
 	case kind < 21:
-		o := queue.RetryOptions{Delay: p.delay(), MaxFailures: p.Uint64N(3), Error: p.text()}
+		o := queue.RetryOptions{Delay: p.delay(), FirstDelay: p.delay(), MaxFailures: p.Uint64N(3), Error: p.text()}
 		return queue.RetryChange{Receipt: r, Options: o}, "Retry", []any{r, o}
 	case kind < 22:
 		c := queue.ExtendChange{Receipt: r, Lease: p.lease()}

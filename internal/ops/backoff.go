@@ -16,7 +16,7 @@ func DefaultRetryDelay(ctx context.Context, s queue.Store, r queue.Receipt) time
 	// and let the retry itself report what is wrong.
 	failures := max(r.Attempt, 1) - 1
 	if e, err := s.Show(ctx, r.Ref()); err == nil {
-		failures -= min(failures, e.Uncounted+e.Expiries)
+		failures -= min(failures, e.Uncounted+e.Expiries+e.EarlierFailures)
 	}
 	longest := rules.Doubled(rules.DefaultBase, rules.DefaultMaxDelay, failures)
 	return max(time.Millisecond, rand.N(longest+1))

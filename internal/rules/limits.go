@@ -1,6 +1,9 @@
 package rules
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Limits and defaults of a store.
 const (
@@ -33,14 +36,42 @@ const (
 	DefaultReapLimit   = 100
 )
 
-// TotalExpiriesFactor times MaxExpiries limits all expiries of a message, however
-// often its checkpoint changes.
-const TotalExpiriesFactor = 100
+// TotalFactor times MaxFailures or MaxExpiries limits the failures or expiries of
+// a message since its last reprocess, however often its checkpoint changes.
+const TotalFactor = 100
 
-// TooManyExpiries reports whether a message must fail. Of its expiries, uncounted
-// were before its checkpoint last changed.
-func TooManyExpiries(expiries, uncounted, maxExpiries uint64) bool {
-	return expiries-uncounted >= maxExpiries || expiries/TotalExpiriesFactor >= maxExpiries
+// TooMany reports whether a message must fail for its total number of failures
+// or of expiries. Of those, earlier were before its checkpoint last changed.
+func TooMany(total, earlier, limit uint64) bool {
+	return total-earlier >= limit || total/TotalFactor >= limit // a product could overflow
+}
+
+// TotalFailuresError returns the error of a message that only its total number of
+// failures has failed. last is the error of its last attempt, if any.
+func TotalFailuresError(total uint64, last string) string {
+	return withLastError(fmt.Sprintf("failed %d times"+totalLimitText, total, TotalFactor, "MaxFailures"), last)
+}
+
+// ExpiriesError returns the error of a message that has [TooMany] expiries. last
+// is its previous error, if any.
+func ExpiriesError(total, earlier, limit uint64, last string) string {
+	reason := fmt.Sprintf("lease expired %d times", total)
+	switch {
+	case total-earlier < limit:
+		reason += fmt.Sprintf(totalLimitText, TotalFactor, "MaxExpiries")
+	case earlier > 0:
+		reason += fmt.Sprintf(", %d of them since the checkpoint last changed", total-earlier)
+	}
+	return withLastError(reason, last)
+}
+
+const totalLimitText = " in total; even with progress, the limit is %d times %s"
+
+func withLastError(reason, last string) string {
+	if last != "" {
+		reason += "; last error: " + last
+	}
+	return CutError(reason)
 }
 
 // MaxLease is the longest lease or delay.

@@ -180,7 +180,7 @@ func LoadOptions(o queue.LoadOptions) (queue.LoadOptions, error) {
 // RetryOptions fills in the defaults and truncates Error. An invalid option returns
 // ErrInvalid.
 func RetryOptions(o queue.RetryOptions) (queue.RetryOptions, error) {
-	if err := checkDelay(o.Delay); err != nil {
+	if err := cmp.Or(checkDelay(o.Delay), checkRange("FirstDelay", o.FirstDelay, rules.MaxLease)); err != nil {
 		return o, err
 	}
 	if o.MaxFailures == 0 {
@@ -190,8 +190,9 @@ func RetryOptions(o queue.RetryOptions) (queue.RetryOptions, error) {
 	return o, nil
 }
 
-// ReleaseOptions returns ErrInvalid if Delay is out of range.
+// ReleaseOptions truncates Error. It returns ErrInvalid if Delay is out of range.
 func ReleaseOptions(o queue.ReleaseOptions) (queue.ReleaseOptions, error) {
+	o.Error = rules.CutError(o.Error)
 	return o, checkDelay(o.Delay)
 }
 

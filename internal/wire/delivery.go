@@ -21,11 +21,13 @@ type Delivery struct {
 	EnqueuedAt time.Time  `json:"enqueued_at"`
 	NotAfter   *time.Time `json:"not_after,omitempty" doc:"the time from which the attempt must not start"`
 	Error      string     `json:"error,omitempty"`
-	Failures   uint64     `json:"failures" doc:"earlier attempts that counted as failures"`
+	Failures   uint64     `json:"failures" doc:"failed attempts since the checkpoint last changed; the retry delay doubles with each"`
 	Expiries   uint64     `json:"expiries" doc:"earlier attempts whose lease expired"`
 
 	Checkpoint        json.RawMessage `json:"checkpoint,omitempty" doc:"the value that an earlier attempt last saved, with white space between tokens removed"`
 	UncountedExpiries uint64          `json:"uncounted_expiries,omitempty" doc:"expiries before the checkpoint last changed"`
+	EarlierFailures   uint64          `json:"earlier_failures,omitempty" doc:"failed attempts before the checkpoint last changed, which failures does not include"`
+	Snoozes           uint64          `json:"snoozes,omitempty" doc:"snoozes since the checkpoint last changed"`
 
 	Kind     string            `json:"kind,omitempty"`
 	Headers  map[string]string `json:"headers,omitempty"`
@@ -38,6 +40,6 @@ func DeliveryOf(d queue.Delivery) Delivery {
 	return Delivery{
 		r.String(), r.Queue, r.ID, r.Generation, r.Attempt, d.Fence, OrNull(d.Deadline), d.Key, d.Group,
 		d.EnqueuedAt.UTC(), OrNull(d.NotAfter), d.Error, d.Failures, d.Expiries,
-		d.Checkpoint, d.UncountedExpiries, d.Kind, d.Headers, d.Children,
+		d.Checkpoint, d.UncountedExpiries, d.EarlierFailures, d.Snoozes, d.Kind, d.Headers, d.Children,
 	}
 }

@@ -42,6 +42,8 @@ type Entry struct {
 	Checkpoint        json.RawMessage `json:"checkpoint,omitempty" doc:"last saved by any attempt; not set in listings"`
 	Steps             []Step          `json:"steps,omitempty" doc:"the finished steps that the checkpoint records, in the order in which they finished"`
 	UncountedExpiries uint64          `json:"uncounted_expiries,omitempty" doc:"expiries before the checkpoint last changed"`
+	EarlierFailures   uint64          `json:"earlier_failures,omitempty" doc:"failed attempts before the checkpoint last changed"`
+	Snoozes           uint64          `json:"snoozes,omitempty" doc:"snoozes since the checkpoint last changed"`
 
 	Receipt  string     `json:"receipt,omitempty" doc:"set while the message is processing"`
 	Deadline *time.Time `json:"deadline"`
@@ -66,7 +68,7 @@ type Attempt struct {
 	Worker     string    `json:"worker,omitempty" doc:"the label that the worker gave in its claim"`
 	Ended      string    `json:"ended,omitempty" enum:"AttemptEnd" doc:"completed, retried, failed, cancelled, reaped, released or unhandled; omitted while it runs"`
 	Delayed    bool      `json:"delayed,omitempty" doc:"it was released with a delay"`
-	Error      string    `json:"error,omitempty" doc:"the cause of a retry, failure or reap, truncated to 256 bytes"`
+	Error      string    `json:"error,omitempty" doc:"why it did not complete, truncated to 256 bytes"`
 }
 
 // A Blocker is the JSON form of queue.Blocker.
@@ -88,6 +90,7 @@ func EntryOf(e queue.Entry) Entry {
 		Parent: e.Parent, Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild, Doubtful: e.Doubtful,
 		Damaged:    e.Damaged,
 		Checkpoint: e.Checkpoint, Steps: StepsOf(e.Checkpoint), UncountedExpiries: e.UncountedExpiries,
+		EarlierFailures: e.EarlierFailures, Snoozes: e.Snoozes,
 		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: string(e.Returned),
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),
 	}

@@ -16,8 +16,8 @@ import (
 type TryOptions struct {
 	// Delivery is passed to the handler, with the encoded value as its payload.
 	// Zero fields get realistic defaults: "try" for the names in the receipt,
-	// Failures+Expiries+1 for the attempt, the attempt for the fence, now for
-	// EnqueuedAt, and now + [queue.DefaultLease] for Deadline.
+	// one more than the failures, snoozes and expiries for the attempt, the attempt
+	// for the fence, now for EnqueuedAt, and now + [queue.DefaultLease] for Deadline.
 	//
 	// To simulate a later attempt of a handler with steps, set its Checkpoint to
 	// that of the previous [Report].
@@ -108,7 +108,7 @@ func withDefaults(d queue.Delivery) queue.Delivery {
 		}
 	}
 	if r.Attempt == 0 {
-		r.Attempt = d.Failures + d.Expiries + 1
+		r.Attempt = d.Failures + d.EarlierFailures + d.Snoozes + d.Expiries + 1
 	}
 	if d.Fence == 0 {
 		d.Fence = r.Attempt

@@ -720,7 +720,7 @@ export interface components {
             duration_ms: number;
             /** @description completed, retried, failed, cancelled, reaped, released or unhandled; omitted while it runs */
             ended?: components["schemas"]["AttemptEnd"];
-            /** @description the cause of a retry, failure or reap, truncated to 256 bytes */
+            /** @description why it did not complete, truncated to 256 bytes */
             error?: string;
             /** @description a gap shows that attempts were dropped */
             number: number;
@@ -857,12 +857,14 @@ export interface components {
             /** @description the number of its children in a flow */
             children?: number;
             deadline: string | null;
+            /** @description failed attempts before the checkpoint last changed, which failures does not include */
+            earlier_failures?: number;
             /** Format: date-time */
             enqueued_at: string;
             error?: string;
             /** @description earlier attempts whose lease expired */
             expiries: number;
-            /** @description earlier attempts that counted as failures */
+            /** @description failed attempts since the checkpoint last changed; the retry delay doubles with each */
             failures: number;
             /** @description a fencing token that increases with every claim in the store */
             fence: number;
@@ -884,6 +886,8 @@ export interface components {
             queue: string;
             /** @description identifies this claim in ack, retry, release, fail and extend */
             receipt: string;
+            /** @description snoozes since the checkpoint last changed */
+            snoozes?: number;
             /** @description expiries before the checkpoint last changed */
             uncounted_expiries?: number;
         };
@@ -956,6 +960,8 @@ export interface components {
             deadline: string | null;
             /** @description a salvage failed it: it may have been finished or replaced */
             doubtful?: boolean;
+            /** @description failed attempts before the checkpoint last changed */
+            earlier_failures?: number;
             /**
              * Format: date-time
              * @description set on a finished message, including a failed one
@@ -1004,6 +1010,8 @@ export interface components {
             returned?: components["schemas"]["ReturnReason"];
             /** @description its position in enqueue order */
             seq: number;
+            /** @description snoozes since the checkpoint last changed */
+            snoozes?: number;
             /** @description ready, scheduled, blocked, processing, failed, completed, cancelled or expired */
             state: components["schemas"]["State"];
             /** @description the finished steps that the checkpoint records, in the order in which they finished */
@@ -1214,6 +1222,8 @@ export interface components {
             deadline: string | null;
             /** @description a salvage failed it: it may have been finished or replaced */
             doubtful?: boolean;
+            /** @description failed attempts before the checkpoint last changed */
+            earlier_failures?: number;
             /**
              * Format: date-time
              * @description set on a finished message, including a failed one
@@ -1264,6 +1274,8 @@ export interface components {
             returned?: components["schemas"]["ReturnReason"];
             /** @description its position in enqueue order */
             seq: number;
+            /** @description snoozes since the checkpoint last changed */
+            snoozes?: number;
             /** @description ready, scheduled, blocked, processing, failed, completed, cancelled or expired */
             state: components["schemas"]["State"];
             /** @description the finished steps that the checkpoint records, in the order in which they finished */
@@ -1553,8 +1565,10 @@ export interface components {
             index: number;
         };
         ReleaseIn: {
-            /** @description the delay before the next attempt; default: 0 */
+            /** @description the delay before the next attempt; with one, the release counts as a snooze unless it is unhandled; default: 0 */
             delay_ms?: number;
+            /** @description why the attempt ended; the history keeps the first 256 bytes */
+            error?: string;
             /** @description with pause_ms: pause only this group, normally the message's own */
             pause_group?: string;
             /** @description also pause the message's queue for this long, in the same commit, as after HTTP 429 */
@@ -1588,11 +1602,11 @@ export interface components {
             queue: string;
         };
         RetryIn: {
-            /** @description the delay before the next attempt; default: a random delay of up to 2 s, doubling with each failure to 1 h */
+            /** @description the delay before the next attempt; default: a random delay of up to 2 s, doubling to 1 h with each failure since the checkpoint last changed */
             delay_ms?: number | null;
             /** @description the error text; truncated to 1 KiB */
             error?: string;
-            /** @description fail the message once this many attempts have failed; default: 20 */
+            /** @description fail the message once this many attempts have failed since its checkpoint last changed, or 100 times as many in total; default: 20 */
             max_failures?: number;
             /** @description the receipt from the claim */
             receipt: string;
@@ -1703,6 +1717,8 @@ export interface components {
             deadline: string | null;
             /** @description a salvage failed it: it may have been finished or replaced */
             doubtful?: boolean;
+            /** @description failed attempts before the checkpoint last changed */
+            earlier_failures?: number;
             /**
              * Format: date-time
              * @description set on a finished message, including a failed one
@@ -1755,6 +1771,8 @@ export interface components {
             returned?: components["schemas"]["ReturnReason"];
             /** @description its position in enqueue order */
             seq: number;
+            /** @description snoozes since the checkpoint last changed */
+            snoozes?: number;
             /** @description ready, scheduled, blocked, processing, failed, completed, cancelled or expired */
             state: components["schemas"]["State"];
             /** @description the finished steps that the checkpoint records, in the order in which they finished */

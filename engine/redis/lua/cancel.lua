@@ -32,10 +32,12 @@ function Queue:cancel(id, generation)
   return found, running
 end
 
-function Queue:finishIfCancelled(id, s)
-  local marked = meta(s.front).Cancelled
-  if marked then self:finish(id, s, s.front, 'Cancelled', {State = 'cancelled', Error = 'cancelled'}) end
-  return marked
+function Queue:finishIfCancelled(id, s, cause)
+  local m = s.front
+  if not meta(m).Cancelled then return false end
+  self:finish(id, s, m, 'Cancelled', {State = 'cancelled', Error = 'cancelled'})
+  if cause ~= '' and self:findRetained(id, m.Generation) then self:recordAttempt(id, m, 'cancelled', cause) end
+  return true
 end
 
 function calls.interrupted(receipts)

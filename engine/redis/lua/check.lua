@@ -21,6 +21,8 @@ function Queue:checkMessage(key, id, m)
   check(m.Seq < self.Next and (not m.Lease or m.Lease.Fence <= tx.header.Fence), 'number that was never issued in', key)
   checkContents(key, m)
   check((meta(m).UncountedExpiries or 0) <= m.Expiries, 'too many uncounted expiries of', key)
+  check(recentFailures(m) >= (leased(m) and 1 or 0), 'too many earlier failures of', key)
+  check((meta(m).Snoozes or 0) <= m.Uncounted, 'too many snoozes of', key)
   if m.Meta then self:checkMeta(key, id, m) end
 end
 

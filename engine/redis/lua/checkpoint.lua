@@ -35,7 +35,9 @@ function tx.saveCheckpoint(r, data)
   m.Meta = {}
   for field, value in pairs(tx.withoutNotAfter(s.Claimed).Meta or NONE) do m.Meta[field] = value end
   m.Meta.Checkpoint = tx.newCheckpoint(data)
-  -- The expiry of this attempt counts, whether it comes before or after.
-  m.Meta.UncountedExpiries = unreaped(m).Expiries
+  -- Progress restarts the counts. The end of this attempt is the first to
+  -- count, even if a reap has come before the save.
+  local running = unreaped(m)
+  m.Meta.UncountedExpiries, m.Meta.EarlierFailures, m.Meta.Snoozes = running.Expiries, failures(running) - 1, nil
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
 end

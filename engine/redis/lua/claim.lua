@@ -26,7 +26,7 @@ function tx.claim(name, o)
       batch = min(2 * batch, want)
     end
     local s, m = q:resolve(candidates[i])
-    if m.Meta and q:finishIfCancelled(candidates[i].id, s) then return out, true end
+    if m.Meta and q:finishIfCancelled(candidates[i].id, s, '') then return out, true end
     if m.Meta and tx.late(m) then
       q:endLate(candidates[i].id, s, m)
       return out, true
@@ -108,7 +108,7 @@ function Queue:deliver(id, s, o, out)
     m.Expiries = m.Expiries + 1
     self:count('Reaped')
   end
-  local failed = failures(m)
+  local failed = recentFailures(m)
   m.Attempts = increment(m.Attempts, 'the attempt number')
   m.State, m.NotBefore, m.DelayedAt, m.Returned, m.Lease = 'processing', 0, 0, '', tx.newLease(o)
   self:count('Claimed')
@@ -124,6 +124,7 @@ function Queue:deliver(id, s, o, out)
   if m.Key ~= '' then d.Key = m.Key end
   if m.Meta then d.Group, d.NotAfter = m.Meta.Group, m.Meta.NotAfter end
   if m.Meta then d.Kind, d.Headers, d.Children = m.Meta.Kind, m.Meta.Headers, m.Meta.Children end
+  if m.Meta then d.EarlierFailures, d.Snoozes = m.Meta.EarlierFailures, m.Meta.Snoozes end
   if checkpoint then d.Checkpoint, d.UncountedExpiries = checkpoint, m.Meta.UncountedExpiries end
   if m.Attempts > 1 or m.LastError ~= '' then d.Error, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end
   out.Deliveries[#out.Deliveries + 1], tx.delivered = d, tx.delivered + 1

@@ -11,7 +11,7 @@ end
 
 function tx.fail(r, o)
   local q, s = tx.claimed(r)
-  if q:finishIfCancelled(r.ID, s) then return end
+  if q:finishIfCancelled(r.ID, s, o.Error) then return end
   local name = o.As ~= '' and o.As or r.ID
   local taken = q:checkFailedName(name)
   if taken then refuse('failedExists', name, taken.Queue, taken.ID) end
@@ -171,7 +171,10 @@ function tx.reprocess(ref, o)
   if x.Doubtful then m = edited(m, {Doubtful = false}) end
   if x.Damaged then m = edited(m, {Damaged = false}) end -- the next claim checks it again
   m.Returned, m.Uncounted, m.Expiries = 'reprocessed', m.Attempts, 0
-  if x.Checkpoint then m = edited(m, {UncountedExpiries = 0}) end
+  if m.Meta then
+    m = edited(m, {})
+    m.Meta.UncountedExpiries, m.Meta.EarlierFailures, m.Meta.Snoozes = nil, nil, nil
+  end
   if x.Checkpoint and o.FromStart then
     removePayload(x.Checkpoint.Payload)
     m.Meta.Checkpoint = nil

@@ -42,8 +42,12 @@ function Queue:recordAttempt(id, m, ended, cause)
   self:putNote('history:' .. m.Generation, self:historyWith(id, m, ended, cause, endedAt))
 end
 
+function tx.reapError(cause)
+  return cause == 'deadline' and 'the lease expired' or 'an operator ended the lease'
+end
+
 function Queue:recordReap(id, m, cause)
-  self:recordAttempt(id, m, 'reaped', cause == 'deadline' and 'the lease expired' or 'an operator ended the lease')
+  self:recordAttempt(id, m, 'reaped', tx.reapError(cause))
 end
 
 function Queue:history(m)

@@ -12,6 +12,7 @@ function tx.entry(name, id, m)
     e.NotAfter = x.NotAfter
     e.Parent, e.Children, e.LiveChildren, e.LostChild = x.Parent, x.Children, x.LiveChildren, x.LostChild
     e.UncountedExpiries, e.Doubtful = x.UncountedExpiries, x.Doubtful
+    e.EarlierFailures, e.Snoozes = x.EarlierFailures, x.Snoozes
   end
   if leased(m) then
     e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence

@@ -35,6 +35,11 @@ function tx.trackUnhandled(m)
   if since ~= old then m.Meta = with(meta(m), {UnhandledSince = since}) end
 end
 
+-- countSnooze changes m, which must be a copy.
+function tx.countSnooze(m)
+  m.Meta = with(meta(m), {Snoozes = (meta(m).Snoozes or 0) + 1})
+end
+
 local function millis(micros)
   return micros and math.ceil(micros / 1000)
 end

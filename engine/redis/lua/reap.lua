@@ -1,6 +1,6 @@
 local REAP_WINDOW = 1000
 local MAX_ERROR_BYTES = 1024
-local TOTAL_EXPIRIES_FACTOR = 100
+local TOTAL_FACTOR = 100
 
 -- reap needs the queues by name and in order. Store.Reap finds them.
 function calls.reap(o)
@@ -52,6 +52,34 @@ local function cutError(text)
   return cutText(text, MAX_ERROR_BYTES)
 end
 
+-- The functions up to expire are those of package rules.
+
+function tx.tooMany(total, earlier, limit)
+  return total - earlier >= limit or total >= TOTAL_FACTOR * limit
+end
+
+function tx.totalLimitText(option)
+  return ' in total; even with progress, the limit is ' .. decimal(TOTAL_FACTOR) .. ' times ' .. option
+end
+
+function tx.withLastError(reason, last)
+  return cutError(last ~= '' and reason .. '; last error: ' .. last or reason)
+end
+
+function tx.totalFailuresError(total, last)
+  return tx.withLastError('failed ' .. decimal(total) .. ' times' .. tx.totalLimitText('MaxFailures'), last)
+end
+
+function tx.expiriesError(total, earlier, limit, last)
+  local reason = 'lease expired ' .. decimal(total) .. ' times'
+  if total - earlier < limit then
+    reason = reason .. tx.totalLimitText('MaxExpiries')
+  elseif earlier > 0 then
+    reason = reason .. ', ' .. decimal(total - earlier) .. ' of them since the checkpoint last changed'
+  end
+  return tx.withLastError(reason, last)
+end
+
 -- expire returns a leased message to the queue, or fails it after maxExpiries.
 function Queue:expire(id, s, cause, maxExpiries)
   local m = copyMessage(s.Claimed)
@@ -61,19 +89,14 @@ function Queue:expire(id, s, cause, maxExpiries)
   local uncounted = meta(m).UncountedExpiries or 0
   out.UncountedExpiries = uncounted
   tx.announce('interrupted ' .. self.name, m.Generation)
-  out.Cancelled = self:finishIfCancelled(id, s)
+  out.Cancelled = self:finishIfCancelled(id, s, tx.reapError(cause))
   if out.Cancelled then return out end
   self:recordReap(id, s.Claimed, cause)
-  if m.Expiries - uncounted < maxExpiries and m.Expiries < TOTAL_EXPIRIES_FACTOR * maxExpiries then
+  if not tx.tooMany(m.Expiries, uncounted, maxExpiries) then
     self:putSlot(id, s, newSlot(s.Pending, m))
     return out
   end
-  local reason = 'lease expired ' .. decimal(m.Expiries) .. ' times'
-  if uncounted > 0 then
-    reason = reason .. ', ' .. decimal(m.Expiries - uncounted) .. ' of them since the checkpoint last changed'
-  end
-  if m.LastError ~= '' then reason = reason .. '; last error: ' .. m.LastError end
-  m.LastError = cutError(reason)
+  m.LastError = tx.expiriesError(m.Expiries, uncounted, maxExpiries, m.LastError)
   out.FailedName = self:giveUp(id, s, m)
   return out
 end

@@ -23,6 +23,10 @@ local function failures(m)
   return m.Attempts - m.Uncounted - m.Expiries
 end
 
+local function recentFailures(m)
+  return failures(m) - (m.Meta and m.Meta.EarlierFailures or 0)
+end
+
 local function encodeMessage(m)
   if not m then return false end
   local l = m.Lease

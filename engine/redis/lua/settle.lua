@@ -48,10 +48,11 @@ end
 
 function tx.release(r, o)
   local q, s = tx.claimed(r)
-  if q:finishIfCancelled(r.ID, s) then return {Cancelled = true} end
-  q:recordAttempt(r.ID, s.Claimed, o.Unhandled and 'unhandled' or o.Delay > 0 and 'snoozed' or 'released', '')
+  if q:finishIfCancelled(r.ID, s, o.Error) then return {Cancelled = true} end
+  q:recordAttempt(r.ID, s.Claimed, o.Unhandled and 'unhandled' or o.Delay > 0 and 'snoozed' or 'released', o.Error)
   local m = unreaped(s.Claimed)
   m.Returned, m.Lease, m.Uncounted = o.Unhandled and 'unhandled' or 'released', nil, m.Uncounted + 1
+  if o.Snooze then tx.countSnooze(m) end
   tx.trackUnhandled(m)
   tx.setDelay(m, o.Delay)
   q:count('Released')
@@ -62,10 +63,12 @@ end
 function tx.retry(r, o)
   local q, s = tx.claimed(r)
   local m, out = unreaped(s.Claimed), {Queue = r.Queue, ID = r.ID, Attempt = r.Attempt}
-  out.Cancelled = q:finishIfCancelled(r.ID, s)
+  out.Cancelled = q:finishIfCancelled(r.ID, s, o.Error)
   if out.Cancelled then return out end
   if o.Error ~= '' then m.LastError = o.Error end
-  if failures(m) >= o.MaxFailures then
+  out.Failures = recentFailures(m)
+  if tx.tooMany(failures(m), failures(m) - out.Failures, o.MaxFailures) then
+    if out.Failures < o.MaxFailures then m.LastError = tx.totalFailuresError(failures(m), m.LastError) end
     q:recordAttempt(r.ID, s.Claimed, 'failed', o.Error)
     out.FailedName = q:giveUp(r.ID, s, m)
     return out
@@ -73,7 +76,7 @@ function tx.retry(r, o)
   q:recordAttempt(r.ID, s.Claimed, 'retried', o.Error)
   m.Returned, m.Lease = 'retried', nil
   tx.trackUnhandled(m)
-  tx.setDelay(m, o.Delay)
+  tx.setDelay(m, out.Failures == 1 and o.FirstDelay > 0 and o.FirstDelay or o.Delay)
   q:count('Retried')
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
   out.NotBefore = m.NotBefore

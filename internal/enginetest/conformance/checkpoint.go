@@ -3,7 +3,9 @@ package conformance
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
+	"time"
 
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -16,6 +18,9 @@ var checkpointCases = []testCase{
 	{"steps and other values do not replace each other", checkpointMixed},
 	{"a change restarts the count of expiries", checkpointExpiries},
 	{"a limit on all expiries", checkpointTotalExpiries},
+	{"a change restarts the count of failures", checkpointFailures},
+	{"a limit on all failures", checkpointTotalFailures},
+	{"a change restarts the count of snoozes", checkpointSnoozes},
 	{"saved after a reap", checkpointAfterReap},
 	{"reprocess", checkpointReprocess},
 	{"belongs to one generation", checkpointGeneration},
@@ -120,7 +125,7 @@ func checkpointTotalExpiries(s *fixture) {
 	const maxExpiries = 2
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
-	for i := range maxExpiries*rules.TotalExpiriesFactor - 1 {
+	for i := range maxExpiries*rules.TotalFactor - 1 {
 		out := s.update(
 			queue.CheckpointChange{Receipt: r, Checkpoint: fmt.Append(nil, i)},
 			queue.ReapChange{Receipt: r, MaxExpiries: maxExpiries},
@@ -130,6 +135,91 @@ func checkpointTotalExpiries(s *fixture) {
 	}
 	s.release(r, 0)
 	equal(s, "failed name", s.interrupt(`"new"`, maxExpiries).FailedName, "a")
+	equal(s, "last error", s.showFailed("a").Error, "lease expired 200 times in total; even with progress, the limit is 100 times MaxExpiries")
+}
+
+// saveAndRetry loads mail/a, and then saves a checkpoint and retries in one commit.
+func (s *fixture) saveAndRetry(checkpoint string, o queue.RetryOptions) (queue.Delivery, queue.Returned) {
+	s.Helper()
+	d := s.update(queue.LoadChange{Queue: mail, ID: "a"})[0].Claimed.Deliveries[0]
+	return d, s.update(
+		queue.CheckpointChange{Receipt: d.Receipt, Checkpoint: []byte(checkpoint)},
+		queue.RetryChange{Receipt: d.Receipt, Options: o},
+	)[1].Returned
+}
+
+func checkpointFailures(s *fixture) {
+	s.put(mail, "a")
+	o := queue.RetryOptions{Delay: time.Hour, FirstDelay: minute, MaxFailures: 3, Error: "HTTP 503"}
+	for i, c := range []struct {
+		checkpoint      string
+		before, earlier uint64 // in the delivery
+		after           uint64
+		delay           time.Duration
+	}{
+		{"1", 0, 0, 1, minute},
+		{"1", 1, 0, 2, time.Hour}, // the same bytes
+		{"2", 2, 0, 1, minute},    // without progress, this would be the last attempt
+		{"2", 1, 2, 2, time.Hour},
+	} {
+		d, r := s.saveAndRetry(c.checkpoint, o)
+		equal(s, "attempt, failures, earlier", [3]uint64{d.Attempt(), d.Failures, d.EarlierFailures}, [3]uint64{uint64(i + 1), c.before, c.earlier})
+		equal(s, "failures after the retry", r.Failures, c.after)
+		equal(s, "delay", r.NotBefore.Sub(d.EnqueuedAt).Round(minute), c.delay)
+	}
+	_, r := s.saveAndRetry("2", o)
+	equal(s, "failed name", r.FailedName, "a")
+	e := s.showFailed("a")
+	equal(s, "last error", e.Error, "HTTP 503")
+	equal(s, "earlier failures", e.EarlierFailures, 2)
+
+	s.reprocess("a")
+	d, r := s.saveAndRetry("3", queue.RetryOptions{MaxFailures: math.MaxUint64/rules.TotalFactor + 1})
+	equal(s, "after reprocessing", [2]uint64{d.Failures, d.EarlierFailures}, [2]uint64{})
+	equal(s, "failed name with a huge limit", r.FailedName, "")
+}
+
+func checkpointTotalFailures(s *fixture) {
+	o := queue.RetryOptions{MaxFailures: 2, Error: "HTTP 503"}
+	s.put(mail, "a")
+	r := s.take(mail, "a").Receipt
+	for i := range o.MaxFailures*rules.TotalFactor - 1 {
+		out := s.update(
+			queue.CheckpointChange{Receipt: r, Checkpoint: fmt.Append(nil, i)},
+			queue.RetryChange{Receipt: r, Options: o},
+			queue.LoadChange{Queue: mail, ID: "a"},
+		)
+		r = out[2].Claimed.Deliveries[0].Receipt
+	}
+	s.release(r, 0)
+	_, last := s.saveAndRetry(`"new"`, o)
+	equal(s, "failed name", last.FailedName, "a")
+	equal(s, "last error", s.showFailed("a").Error,
+		"failed 200 times in total; even with progress, the limit is 100 times MaxFailures; last error: HTTP 503")
+}
+
+func checkpointSnoozes(s *fixture) {
+	s.put(mail, "a")
+	d := s.take(mail, "a")
+	snooze := func() {
+		s.must(s.Store.Release(s.ctx, d.Receipt, queue.ReleaseOptions{Snooze: true}))
+		d = s.take(mail, "a")
+	}
+	snooze()
+	for _, name := range []string{"release", "retry", "reap"} {
+		s.must(s.settle(name, d.Receipt))
+		d = s.take(mail, "a")
+	}
+	snooze()
+	equal(s, "only snoozes count", d.Snoozes, 2)
+	s.saveCheckpoint(d.Receipt, "1")
+	equal(s, "after a change", s.entry(mail, "a").Snoozes, 0)
+	snooze()
+	s.saveCheckpoint(d.Receipt, "1")
+	equal(s, "after the same bytes", s.entry(mail, "a").Snoozes, 1)
+	s.fail(d.Receipt, "")
+	s.reprocess("a")
+	equal(s, "after reprocessing", s.take(mail, "a").Snoozes, 0)
 }
 
 // The reaped attempt's own expiry counts, unless its worker comes back.

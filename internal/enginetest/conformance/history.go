@@ -13,6 +13,7 @@ var historyCases = []testCase{
 	{"every attempt is listed", historyOfEveryEnding},
 	{"a valid receipt replaces a reap", historyAfterReap},
 	{"the last attempt", historyLastAttempt},
+	{"a release keeps its reason", historyReleaseReason},
 	{"snoozes do not push errors out", historyBoundedEntries},
 	{"its text is bounded", historyBoundedText},
 	{"a clock that goes back", historyClockBack},
@@ -97,12 +98,30 @@ func historyLastAttempt(s *fixture) {
 			s.must(errOf(s.Store.Cancel(s.ctx, r.Ref())))
 			s.release(r, 0)
 		}, "cancelled"},
+		{func(r queue.Receipt) {
+			s.must(errOf(s.Store.Cancel(s.ctx, r.Ref())))
+			s.retry(r, queue.RetryOptions{Error: "stopped"})
+		}, "cancelled stopped"},
 	} {
 		s.put(mail, "a")
 		r := s.attempt("")
 		c.end(r)
 		equal(s, "history", attemptsOf(s.shown(r.Ref())), "1 1s "+c.want)
 	}
+}
+
+func historyReleaseReason(s *fixture) {
+	s.put(mail, "a")
+	s.retry(s.attempt(""), queue.RetryOptions{Error: "501"})
+	for _, o := range []queue.ReleaseOptions{
+		{Error: "offline", Delay: minute}, {Error: "unknown", Unhandled: true}, {Error: strings.Repeat("€", 500)},
+	} {
+		s.must(s.Store.Release(s.ctx, s.attempt(""), o))
+	}
+	e := s.entry(mail, "a")
+	equal(s, "history", attemptsOf(e),
+		"1 1s retried 501, 2 1s released with a delay offline, 3 1s unhandled unknown, 4 1s released "+strings.Repeat("€", 85))
+	equal(s, "last error", e.Error, "501")
 }
 
 func historyBoundedEntries(s *fixture) {

@@ -26,7 +26,7 @@ func retryAtOnce(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.take(mail, "a")
 	r := s.retry(d.Receipt, queue.RetryOptions{Error: "smtp: 550"})
-	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 1}); r != want {
+	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 1, Failures: 1}); r != want {
 		s.Fatalf("got %+v, want %+v", r, want)
 	}
 	e := s.entry(mail, "a")
@@ -89,7 +89,7 @@ func retryCap(s *fixture) {
 	}
 	d := s.take(mail, "a")
 	r := s.retry(d.Receipt, o)
-	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 3, FailedName: "a"}); r != want {
+	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 3, Failures: 3, FailedName: "a"}); r != want {
 		s.Fatalf("got %+v, want %+v", r, want)
 	}
 	e := s.showFailed("a")

@@ -42,7 +42,7 @@ func updateEvery(s *fixture) {
 		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 3, Lease: minute, Label: "w"}},
 		queue.CursorChange{Queue: mail, Cursor: "offset 6"},
 	)
-	if want := (queue.Returned{Queue: mail, ID: "c", Attempt: 1, NotBefore: out[2].Returned.NotBefore}); out[2].Returned != want {
+	if want := (queue.Returned{Queue: mail, ID: "c", Attempt: 1, Failures: 1, NotBefore: out[2].Returned.NotBefore}); out[2].Returned != want {
 		s.Fatalf("returned %+v, want %+v", out[2].Returned, want)
 	}
 	s.sameTime("not before", out[2].Returned.NotBefore, s.Now().Add(minute))

@@ -54,7 +54,7 @@ func claimOptions(st Step) queue.ClaimOptions {
 }
 
 func releaseOptions(st Step) queue.ReleaseOptions {
-	return queue.ReleaseOptions{Delay: st.Delay, Unhandled: st.Unhandled}
+	return queue.ReleaseOptions{Delay: st.Delay, Error: st.Error, Snooze: st.Snooze, Unhandled: st.Unhandled}
 }
 
 func refOf(st Step) queue.Ref { return queue.Ref{Queue: st.Queue, ID: st.IDs[0], Generation: st.Gen} }

@@ -138,7 +138,7 @@ func (m *Model) take(x *message, st Step, got Delivered) Delivered {
 		x.expiries++
 		q.counters.Reaped++
 	}
-	failures := x.attempts - x.uncounted - x.expiries
+	failures := x.attempts - x.uncounted - x.expiries - x.earlierFailures
 	x.phase = leased
 	x.attempts++
 	x.claimedAt = m.Now
@@ -154,6 +154,7 @@ func (m *Model) take(x *message, st Step, got Delivered) Delivered {
 		Receipt: m.receipt(x, got.Receipt), Content: x.content, Key: x.key, Group: x.group, Fence: x.fence,
 		Deadline: x.deadline, EnqueuedAt: x.enqueuedAt, Error: x.lastError,
 		Failures: failures, Expiries: x.expiries, UncountedExpiries: x.uncountedExpiries, Children: x.children,
+		EarlierFailures: x.earlierFailures, Snoozes: x.snoozes,
 	}
 }
 

@@ -94,6 +94,8 @@ func (m *Model) reprocess(x *message, withoutChildren bool) error {
 	x.uncounted = x.attempts
 	x.expiries = 0
 	x.uncountedExpiries = 0
+	x.earlierFailures = 0
+	x.snoozes = 0
 	x.ending = ending{}
 	x.keyUntil = 0
 	m.queue(x.queue).counters.Reprocessed++

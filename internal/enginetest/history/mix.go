@@ -241,6 +241,10 @@ func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 	case Release:
 		st.Delay = x.delay(rng)
 		st.Unhandled = x.Features != 0 && rng.IntN(4) == 0
+		if x.Features != 0 && st.Delay > 0 && !st.Unhandled {
+			st.Snooze = true
+			st.Error = "offline"
+		}
 	case Retry:
 		st.Delay = x.delay(rng)
 		st.Most = pick[uint64](rng, 0, 0, 1, 2)

@@ -77,6 +77,8 @@ type message struct {
 
 	attempts, uncounted, expiries uint64
 	uncountedExpiries             uint64 // before the checkpoint last changed
+	earlierFailures               uint64 // before the checkpoint last changed
+	snoozes                       uint64 // since then
 	lastError                     string
 
 	history string // JSON: its ended attempts

@@ -198,6 +198,7 @@ func (a *Result) deliver(ds ...queue.Delivery) error {
 			Receipt: d.Receipt.String(), Content: content, Children: d.Children, Key: d.Key, Group: d.Group, Fence: d.Fence,
 			Deadline: millis(d.Deadline), EnqueuedAt: millis(d.EnqueuedAt),
 			Error: errorText(d.Error), Failures: d.Failures, Expiries: d.Expiries, UncountedExpiries: d.UncountedExpiries,
+			EarlierFailures: d.EarlierFailures, Snoozes: d.Snoozes,
 		})
 	}
 	return nil

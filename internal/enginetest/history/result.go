@@ -74,6 +74,8 @@ type Delivered struct {
 	Expiries   uint64  `json:"expiries,omitempty"`
 
 	UncountedExpiries uint64 `json:"uncounted_expiries,omitempty"`
+	EarlierFailures   uint64 `json:"earlier_failures,omitempty"`
+	Snoozes           uint64 `json:"snoozes,omitempty"`
 }
 
 // A Reaped is a queue.Returned from Reap.

@@ -34,6 +34,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 	if x.cancelling && (st.Op == Release || st.Op == Retry || st.Op == Fail) {
 		m.reach("cancel: a settlement ends a marked message")
 		m.end(x, cancelled)
+		m.endAttempt(x, "cancelled", st.Error)
 		return Result{Cancelled: st.Op == Retry}
 	}
 	q := m.queue(x.queue)
@@ -59,17 +60,26 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 			x.phase = unhandled
 		}
 		if st.Delay > 0 && !st.Unhandled {
-			m.endAttempt(x, releasedWithDelay, "")
+			m.endAttempt(x, releasedWithDelay, st.Error)
 		} else {
-			m.endAttempt(x, string(x.phase), "")
+			m.endAttempt(x, string(x.phase), st.Error)
 		}
 		x.uncounted++
+		if st.Snooze {
+			x.snoozes++
+		}
 		q.counters.Released++
 		m.endIfLate(x)
 	case Retry:
 		x.expiries = counted
 		x.lastError = cmp.Or(st.Error, x.lastError)
-		if x.attempts-x.uncounted-x.expiries >= cmp.Or(st.Most, rules.DefaultMaxFailures) {
+		limit := cmp.Or(st.Most, rules.DefaultMaxFailures)
+		total := x.attempts - x.uncounted - x.expiries
+		since := total - x.earlierFailures
+		if since >= limit || total >= 100*limit {
+			if since < limit {
+				x.lastError = overTotal("failed", total, "MaxFailures") + lastErrorOf(x)
+			}
 			m.endAttempt(x, "failed", st.Error)
 			want.Failed = m.fail(x, got.Failed)
 			return want
@@ -127,6 +137,8 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		}
 		x.content.Checkpoint = checkpointOf(st)
 		x.uncountedExpiries = counted
+		x.earlierFailures = x.attempts - 1 - x.uncounted - counted
+		x.snoozes = 0
 		x.notAfter = 0
 	}
 	return want
@@ -188,18 +200,31 @@ func (m *Model) expire(x *message, why queue.ReapCause, st Step, got Reaped) Rea
 		m.reach("cancel: a reap ends a marked message")
 		x.expiries-- // the retained message does not count it
 		m.end(x, cancelled)
+		m.endAttempt(x, "cancelled", reapErrors[why])
 	case since >= limit || x.expiries >= 100*limit:
 		text := fmt.Sprintf("lease expired %d times", x.expiries)
-		if since < x.expiries {
+		if since < limit {
+			text = overTotal("lease expired", x.expiries, "MaxExpiries")
+		} else if since < x.expiries {
 			text += fmt.Sprintf(", %d of them since the checkpoint last changed", since)
 		}
-		if x.lastError != "" {
-			text += "; last error: " + x.lastError
-		}
-		x.lastError = text
+		x.lastError = text + lastErrorOf(x)
 		out.Failed = m.fail(x, got.Failed)
 	case x.expiries >= limit:
 		m.reach("checkpoint: a change keeps the message from failing")
 	}
 	return out
+}
+
+// overTotal begins the error of a message that has reached 100 times a limit.
+func overTotal(what string, total uint64, option string) string {
+	return fmt.Sprintf("%s %d times in total; even with progress, the limit is 100 times %s", what, total, option)
+}
+
+// lastErrorOf ends the error of a message that a limit has failed.
+func lastErrorOf(x *message) string {
+	if x.lastError == "" {
+		return ""
+	}
+	return "; last error: " + x.lastError
 }

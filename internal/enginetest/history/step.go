@@ -86,12 +86,13 @@ type Step struct {
 
 	Delay   time.Duration `json:"delay,omitempty"`   // enqueue, release, retry, pause, advance
 	Most    uint64        `json:"most,omitempty"`    // MaxFailures or MaxExpiries
-	Error   string        `json:"error,omitempty"`   // retry, fail
+	Error   string        `json:"error,omitempty"`   // release, retry, fail
 	As      string        `json:"as,omitempty"`      // fail
 	Leased  bool          `json:"leased,omitempty"`  // clear
 	Version int           `json:"version,omitempty"` // migrate, save checkpoint; ack: the result
 
 	Unhandled       bool `json:"unhandled,omitempty"`        // release
+	Snooze          bool `json:"snooze,omitempty"`           // release
 	WithoutChildren bool `json:"without_children,omitempty"` // reprocess
 	FromStart       bool `json:"from_start,omitempty"`       // reprocess
 

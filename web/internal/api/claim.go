@@ -172,7 +172,8 @@ func (s *Server) releaseIfGone(ctx context.Context, claimed []queue.Delivery) er
 	}
 	var all []queue.Change
 	for _, d := range claimed {
-		all = append(all, queue.ReleaseChange{Receipt: d.Receipt})
+		why := queue.ReleaseOptions{Error: "the client went away before it received the message"}
+		all = append(all, queue.ReleaseChange{Receipt: d.Receipt, Options: why})
 	}
 	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWithin)
 	defer cancel()

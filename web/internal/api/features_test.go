@@ -190,6 +190,15 @@ func TestReleaseOfAnUnhandledKind(t *testing.T) {
 	s.expect("message?queue=q&id=a", "", `"blocker":{"reason":"unhandled_kind"`, `"returned":"unhandled"`)
 }
 
+func TestSnoozeIsCountedAndKeepsItsReason(t *testing.T) {
+	s := newFixture(t)
+	s.expect("enqueue", `{"queue":"q","id":"a","payload":1}`)
+	s.expect("release", s.take()+`,"error":"stopping"}`)
+	s.expect("release", s.take()+`,"error":"no such host","delay_ms":60000}`)
+	s.expect("message?queue=q&id=a", "", `"error":"stopping"`, `"error":"no such host"`)
+	s.expect("load", `{"queue":"q","id":"a","lease_ms":60000}`, `"snoozes":1`)
+}
+
 func TestRunPeriodic(t *testing.T) {
 	withFakeClock(t, func(t *testing.T, s *fixture) {
 		s.expect("set-periodic", `{"queue":"q","name":"p","every_ms":7000,"message":{"id":"a","payload":1}}`)

@@ -72,8 +72,9 @@ func ack(ctx context.Context, s *Server, in ackIn) (nothing, error) {
 
 type releaseIn struct {
 	receiptIn
-	DelayMS   int64 `json:"delay_ms" doc:"the delay before the next attempt; default: 0"`
-	Unhandled bool  `json:"unhandled" doc:"this worker has no handler for the message's kind, which the health report then names; also set a delay"`
+	DelayMS   int64  `json:"delay_ms" doc:"the delay before the next attempt; with one, the release counts as a snooze unless it is unhandled; default: 0"`
+	Error     string `json:"error" lossy:"true" doc:"why the attempt ended; the history keeps the first 256 bytes"`
+	Unhandled bool   `json:"unhandled" doc:"this worker has no handler for the message's kind, which the health report then names; also set a delay"`
 
 	PauseMS    int64  `json:"pause_ms" doc:"also pause the message's queue for this long, in the same commit, as after HTTP 429"`
 	PauseGroup string `json:"pause_group" doc:"with pause_ms: pause only this group, normally the message's own"`
@@ -86,7 +87,7 @@ type releaseOut struct {
 
 func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
 	s.stopTiming(in.Receipt, "release")
-	o := queue.ReleaseOptions{Unhandled: in.Unhandled}
+	o := queue.ReleaseOptions{Error: in.Error, Snooze: in.DelayMS > 0 && !in.Unhandled, Unhandled: in.Unhandled}
 	if err := wire.SetDuration(&o.Delay, "delay_ms", in.DelayMS); err != nil {
 		return releaseOut{}, err
 	}
@@ -111,8 +112,8 @@ func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
 
 type retryIn struct {
 	receiptIn
-	DelayMS     *int64 `json:"delay_ms" doc:"the delay before the next attempt; default: a random delay of up to 2 s, doubling with each failure to 1 h"`
-	MaxFailures uint64 `json:"max_failures" doc:"fail the message once this many attempts have failed; default: 20"`
+	DelayMS     *int64 `json:"delay_ms" doc:"the delay before the next attempt; default: a random delay of up to 2 s, doubling to 1 h with each failure since the checkpoint last changed"`
+	MaxFailures uint64 `json:"max_failures" doc:"fail the message once this many attempts have failed since its checkpoint last changed, or 100 times as many in total; default: 20"`
 	Error       string `json:"error" lossy:"true" doc:"the error text; truncated to 1 KiB"`
 }
 

@@ -15,7 +15,7 @@ import (
 
 // ReleaseCommand returns the release command.
 func ReleaseCommand(sess *session.Session) *cobra.Command {
-	var delay, length string
+	var delay, length, reason string
 	var pause queue.PauseOptions
 	var unhandled bool
 	cmd := &cobra.Command{
@@ -28,7 +28,7 @@ another worker claims it.
 With --pause, the same commit pauses the queue, or only the group that --group
 names. Use it when a service asks you to stop calling it for a while.`,
 		Example: `  holdfast release "$receipt"
-  holdfast release "$receipt" --delay 10m
+  holdfast release "$receipt" --delay 10m --error 'no network'
   holdfast release "$receipt" --pause 60s --group acme`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -45,8 +45,9 @@ names. Use it when a service asks you to stop calling it for a while.`,
 			if err != nil {
 				return err
 			}
+			o := queue.ReleaseOptions{Delay: d, Error: reason, Snooze: d > 0 && !unhandled, Unhandled: unhandled}
 			return eachReceipt(sess, cmd, args, "released", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				changes := []queue.Change{queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d, Unhandled: unhandled}}}
+				changes := []queue.Change{queue.ReleaseChange{Receipt: r, Options: o}}
 				if pause.For != 0 {
 					changes = append(changes, queue.PauseChange{Queue: r.Queue, Options: pause})
 				}
@@ -56,6 +57,7 @@ names. Use it when a service asks you to stop calling it for a while.`,
 		},
 	}
 	cmd.Flags().StringVar(&delay, "delay", "0s", "wait this `DURATION` before the next attempt")
+	cmd.Flags().StringVar(&reason, "error", "", "the reason as `TEXT`; the history keeps the first 256 bytes")
 	cmd.Flags().BoolVar(&unhandled, "unhandled", false, "record that this worker has no handler for the kind")
 	cmd.Flags().StringVar(&length, "pause", "", "also pause the queue for this `DURATION`")
 	cmd.Flags().StringVar(&pause.Group, "group", "", "with --pause, pause only this `GROUP`")

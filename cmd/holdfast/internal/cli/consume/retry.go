@@ -23,7 +23,8 @@ func RetryCommand(sess *session.Session) *cobra.Command {
 		Short: "Record a failed attempt and try again later",
 		Long: `Count a failure for each claimed message and schedule its next attempt. The
 default delay is random: up to 2s at first, doubling to a limit of 1h. At
---max-failures the message fails instead; the exit code is still 0.
+--max-failures the message fails instead; the exit code is still 0. The delay
+and the count start again whenever the message's checkpoint changes.
 
 This command takes receipts. To run a failed message again, use "holdfast
 reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
@@ -55,7 +56,7 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 	}
 	cmd.Flags().StringVar(&delay, "delay", "", "wait this `DURATION` before the next attempt (default: backoff)")
 	cmd.Flags().Uint64Var(&o.MaxFailures, "max-failures", rules.DefaultMaxFailures,
-		"fail a message after `N` failed attempts")
+		"fail a message after `N` failed attempts without a new checkpoint")
 	errorFlag(cmd, &o.Error)
 	return cmd
 }

@@ -32,6 +32,9 @@ func AttemptsText(e queue.Entry) string {
 	if e.Uncounted > 0 {
 		notes = append(notes, fmt.Sprintf("%d released or reprocessed", e.Uncounted))
 	}
+	if e.EarlierFailures > 0 {
+		notes = append(notes, fmt.Sprintf("%d failed before the last checkpoint", e.EarlierFailures))
+	}
 	if e.Expiries > 0 {
 		notes = append(notes, fmt.Sprintf("%d reaped", e.Expiries))
 	}

@@ -40,6 +40,7 @@ const (
 
 // A command is the handler of `work`: it runs one process tree per message.
 type command struct {
+	store    queue.Store
 	template supervise.Command
 	env      []string // variables that are the same for every message
 	store    string   // its location, which follow-ups must name too
@@ -102,13 +103,12 @@ func (c *command) handle(ctx context.Context, m *worker.Job[json.RawMessage]) er
 		if invalid != nil {
 			log.Warn("the command gave no valid length for its pause", "error", invalid)
 		}
+		// Only the history keeps this text, so the end of stderr must fit there.
+		reason := describeEnd("", end, rules.MaxAttemptErrorBytes)
 		if pause != nil {
-			return clierr.Wrapf(pause, "%v", commandError("", end))
+			return clierr.Wrapf(pause, "%s", reason)
 		}
-		uncounted := m.Receipt.Attempt - 1 - m.Failures - m.Expiries
-		delay := rules.Doubled(firstLaterDelay, c.maxDelay, uncounted)
-		log.Info("the command asked to try later", "delay", delay)
-		return clierr.Wrapf(worker.Snooze(delay), "%v", commandError("", end))
+		return clierr.Wrapf(worker.Snooze(c.laterDelay(ctx, m.Delivery)), "%s", reason)
 	case end.Status != 0:
 		return commandError("", end)
 	case outputLost, c.result != "" && end.StdoutError != "":
@@ -123,6 +123,20 @@ func (c *command) handle(ctx context.Context, m *worker.Job[json.RawMessage]) er
 		return m.SetResult(result)
 	}
 	return nil
+}
+
+// laterDelay returns the delay after exTempFail. It doubles with each such exit
+// since the checkpoint last changed. A job can save a checkpoint without its
+// worker, so only the store knows whether this attempt has reset the count.
+func (c *command) laterDelay(ctx context.Context, d queue.Delivery) time.Duration {
+	snoozes := d.Snoozes
+	if snoozes > 0 {
+		// After an error the delay is merely longer than it need be.
+		if e, err := c.store.Show(ctx, d.Receipt.Ref()); err == nil {
+			snoozes = e.Snoozes
+		}
+	}
+	return rules.Doubled(firstLaterDelay, c.maxDelay, snoozes)
 }
 
 // notStarted handles a command that could not be started. The message is not at
@@ -218,17 +232,22 @@ func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, a
 	return p.Wait()
 }
 
-// commandError describes how a command ended, followed by as much of the end of
-// its stderr as fits in a last error.
+// commandError returns the last error for a command that has failed.
 func commandError(prefix string, end supervise.Result) error {
+	return errors.New(describeEnd(prefix, end, rules.MaxErrorBytes))
+}
+
+// describeEnd says how a command ended, followed by as much of the end of its
+// stderr as fits in limit bytes.
+func describeEnd(prefix string, end supervise.Result, limit int) string {
 	text := fmt.Sprintf("%sexit status %d", prefix, end.Status.ExitStatus())
 	if end.Status.Signaled() {
 		text = fmt.Sprintf("%sended by signal %d (%[2]v)", prefix, end.Status.Signal())
 	}
 	if tail := strings.TrimSpace(strings.ToValidUTF8(end.StderrTail, "\uFFFD")); tail != "" {
 		text += ": "
-		excess := max(0, len(text)+len(tail)-rules.MaxErrorBytes)
+		excess := max(0, len(text)+len(tail)-limit)
 		text += strings.ToValidUTF8(tail[excess:], "")
 	}
-	return errors.New(text)
+	return text
 }

@@ -141,7 +141,7 @@ environment, results and signals.`,
 	flags.StringVar(&lease, "lease", queue.DefaultLease.String(), "lease `DURATION`, renewed while the command runs")
 	flags.DurationVar(&w.limits.Timeout, "attempt-timeout", 0, "stop a command after this long and count a failure")
 	flags.DurationVar(&w.limits.Grace, "grace", rules.DefaultGrace, "time between SIGTERM and SIGKILL")
-	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", rules.DefaultMaxFailures, "fail a message after `N` failed attempts")
+	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", rules.DefaultMaxFailures, "fail a message after `N` failed attempts without a new checkpoint")
 	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", rules.DefaultMaxExpiries, "fail a message when its lease has expired `N` times without a new checkpoint")
 	flags.DurationVar(&o.Retry.Base, "base-delay", rules.DefaultBase, "longest delay before the first retry; doubles each time")
 	flags.DurationVar(&o.Retry.Max, "max-delay", rules.DefaultMaxDelay, "longest delay before any retry")
@@ -213,6 +213,7 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 		}
 		sess.WarnMisspelled(ctx, s, w.queue)
 		sess.Tip("processing messages from %s; press Ctrl-C to stop", w.queue)
+		c.store = s
 		end, err := c.consume(ctx, s, w)
 		if end.damaged > 0 && (w.untilComplete || w.untilIdle) {
 			defer func() { // however the run has ended, and after its summary

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -89,6 +90,30 @@ func TestWorkExitStatus(t *testing.T) {
 				t.Errorf("claimed %d times, want %d", st.Counters.Claimed-1, c.attempts)
 			}
 		})
+	}
+}
+
+// Only exits with 75 lengthen their delay, and progress resets it. Each keeps the
+// end of its stderr, however much came before.
+func TestWorkTryLater(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Claimed("chat", "m", "none")
+	s.Must("release", s.Entry("chat").Receipt, "--error", "by hand")
+	const reason = "could not resolve host"
+	for _, c := range []struct{ before, delay string }{
+		{"", "1m0s"},
+		{`printf '%0900d\n' 0 >&2`, "2m0s"},
+		{clitest.AsCommand + `=1 "$0" checkpoint "$HOLDFAST_RECEIPT" 1`, "1m0s"},
+	} {
+		s.Must("run-now", "chat", "m")
+		script := c.before + "\necho " + reason + " >&2; exit 75"
+		got := s.Run("work", "chat", "--until-idle", "--", "/bin/sh", "-c", script, os.Args[0])
+		if !regexp.MustCompile(`delay=` + c.delay + ` .*error=.*` + reason).MatchString(got.Err) {
+			t.Errorf("after %q, want a delay of %s and the reason in the log: %+v", c.before, c.delay, got)
+		}
+	}
+	if shown := s.Must("show", "chat", "m"); strings.Count(shown, reason) != 3 || !strings.Contains(shown, "by hand") {
+		t.Errorf("show does not have every reason:\n%s", shown)
 	}
 }
 
