@@ -2,7 +2,7 @@ import type { Body, Posts, Reply, Schemas } from "./api.js";
 import { pause, Stopwatch } from "./connection.js";
 import type { Message } from "./enqueue.js";
 import { checkSize, HoldfastError, isLost, isTemporary } from "./errors.js";
-import { storedError } from "./failure.js";
+import { describe, storedError } from "./failure.js";
 import { FollowUps } from "./followups.js";
 import { causes, Fail, Interrupted, Pause, PauseGroup, Release, RetryAfter, Snooze, verdictIn } from "./verdicts.js";
 import { retryDelayMs, type Settings } from "./workoptions.js";
@@ -64,6 +64,7 @@ export interface Host {
 
 const maxResultBytes = 16 << 10;
 const maxCheckpointBytes = 64 << 10;
+const maxReasonLength = 256;
 const maxProgressBytes = 1024;
 const progressEveryMs = 1000;
 const fullDelayMs = 30_000;
@@ -226,17 +227,20 @@ export class Attempt {
   }
 
   async #giveBack(error: unknown): Promise<void> {
-    const receipt = this.#receipt;
+    const release = { receipt: this.#receipt, error: describe(error).slice(0, maxReasonLength) };
     const verdict = verdictIn(error);
+    if (verdict !== error && (verdict instanceof Snooze || verdict instanceof Pause)) {
+      this.#host.report(error, this.#job); // the wrapper says why
+    }
     if (verdict instanceof Snooze) {
-      await this.#host.send("release", { receipt, delay_ms: verdict.ms });
+      await this.#host.send("release", { ...release, delay_ms: verdict.ms });
     } else if (verdict instanceof Pause) {
       const group = verdict instanceof PauseGroup ? this.#job.group : undefined;
       this.pause = { error: verdict, group };
-      await this.#host.send("release", { receipt, pause_ms: verdict.ms, pause_group: group });
+      await this.#host.send("release", { ...release, pause_ms: verdict.ms, pause_group: group });
     } else if (verdict instanceof Release || this.#excuses(error)) {
       // A cancelled message ends here.
-      await this.#host.send("release", { receipt });
+      await this.#host.send("release", release);
     } else {
       await this.#retry(error);
     }

@@ -51,7 +51,7 @@ export class Snooze extends Error {
   readonly ms: number;
 
   constructor(ms: number) {
-    super(`for ${ms} ms`);
+    super(`snoozed for ${ms} ms`);
     this.ms = delay("Snooze", ms);
   }
 }
@@ -60,7 +60,7 @@ export abstract class Pause extends Error {
   readonly ms: number;
 
   constructor(ms: number) {
-    super(`for ${ms} ms`);
+    super(`paused for ${ms} ms`);
     this.ms = delay(new.target.name, ms || 0) || 1000; // a missing Retry-After must not cause a busy loop
   }
 }

@@ -5,7 +5,7 @@ import { Client, type Interrupted, type Job, PauseGroup, PauseQueue, RetryAfter,
 import { type Fixture, gate, interruption, serverTest } from "./fixture.js";
 
 serverTest("what a handler throws decides what happens", async (f) => {
-  const thrown = [new Snooze(0), new RetryAfter(0, "busy"), new Error("fetch failed", { cause: "refused" })];
+  const thrown = [new Error("offline", { cause: new Snooze(0) }), new RetryAfter(0, "busy"), new Error("fetch failed", { cause: "refused" })];
   const seen: unknown[] = [];
   f.work(
     (job) => {
@@ -14,10 +14,12 @@ serverTest("what a handler throws decides what happens", async (f) => {
     },
     { maxFailures: 2 },
   );
-  const { state, error } = await f.client.enqueueAndWait("q", { payload: null });
+  const { id, state, error } = await f.client.enqueueAndWait("q", { payload: null });
   assert.deepEqual([state, error?.split("\n")[0]], ["failed", "Error: fetch failed: refused"]);
+  const { entry } = await f.client.get("message", { queue: "q", id });
+  assert.equal(entry?.history?.[0]?.error, "Error: offline: snoozed for 0 ms");
   assert.deepEqual(seen, [[0, undefined], [0, undefined], [1, "busy"]]);
-  assert.deepEqual(f.errors, thrown.slice(1));
+  assert.deepEqual(f.errors, thrown);
 });
 
 serverTest("a result that cannot be stored fails the message at once", async (f) => {

@@ -43,7 +43,7 @@ type command struct {
 	store    queue.Store
 	template supervise.Command
 	env      []string // variables that are the same for every message
-	store    string   // its location, which follow-ups must name too
+	location string   // of the store, which follow-ups must name too
 	result   string   // format of the result; empty: none
 	kinds    []string // that the command handles; none: all
 	log      *slog.Logger
@@ -75,7 +75,7 @@ func (c *command) handle(ctx context.Context, m *worker.Job[json.RawMessage]) er
 	}
 	log := c.log.With("queue", m.Receipt.Queue, "id", m.Receipt.ID)
 	var stdout resultBuffer
-	added := &followUps{job: m, store: c.store}
+	added := &followUps{job: m, store: c.location}
 	end, err := c.run(ctx, m.Delivery, &stdout, added, log)
 	if text := end.LoaderError(); text != "" {
 		err = errors.New(text)

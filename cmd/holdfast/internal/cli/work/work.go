@@ -186,7 +186,7 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 			Stdout: stdout, Stderr: stderr, TempDirs: tempDirs(sess.URL),
 		},
 		env: []string{"HOLDFAST_STORE=" + sess.URL.Raw(), "HOLDFAST_DIR=" + sess.Dir, "HOLDFAST_LEASE=" + w.options.Lease.String()},
-		log: log, drain: w.drain, result: w.result, kinds: w.kinds, store: sess.Location(),
+		log: log, drain: w.drain, result: w.result, kinds: w.kinds, location: sess.Location(),
 		maxDelay:   cmp.Or(w.options.Retry.Max, max(w.options.Retry.Base, rules.DefaultMaxDelay)),
 		mustStart:  w.untilComplete || w.untilIdle,
 		socketDirs: socketDirs(os.Getenv),
