@@ -107,8 +107,11 @@ func (f fixture) fillStates() {
 
 	resumes := f.start("attempts", queue.Message{ID: "resumes"})
 	must(f.Update(ctx, queue.ReapChange{Receipt: resumes}))
+	must(f.Retry(ctx, f.load("attempts", "resumes"), queue.RetryOptions{}))
 	resumes = f.load("attempts", "resumes")
 	check(f.SaveCheckpoint(ctx, resumes, []byte(`{"page":2}`)))
+	check(f.Release(ctx, resumes, queue.ReleaseOptions{Snooze: true, Error: "offline"}))
+	resumes = f.load("attempts", "resumes")
 	f.clock.advance(time.Second)
 	must(f.Retry(ctx, resumes, queue.RetryOptions{Error: "timeout", Delay: time.Minute}))
 	must(f.Update(ctx, queue.ReapChange{Receipt: f.start("attempts", queue.Message{ID: "reaped"})}))
