@@ -77,7 +77,7 @@ func ExamplePool() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	store := memory.New(nil)
-	pool := worker.NewPool(store, worker.Options{Concurrency: 4, Logger: slog.New(slog.DiscardHandler)})
+	pool := worker.NewPool(store, worker.Options{Concurrency: 4, StrictOrder: true, Logger: slog.New(slog.DiscardHandler)})
 	worker.Add(pool, queue.New[Mail](store, "urgent"), send, worker.Options{})
 	worker.Add(pool, queue.New[string](store, "log"), func(_ context.Context, job *worker.Job[string]) error {
 		fmt.Println(job.Value)

@@ -45,7 +45,7 @@ func TestLimitedQueueStarvesNoOther(t *testing.T) {
 			return nil
 		}
 		s.enqueue("first")
-		w := s.pool(Options{Concurrency: 8}, []string{"mail", "low"})
+		w := s.pool(Options{Concurrency: 8, StrictOrder: true}, []string{"mail", "low"})
 		s.pass(6500 * time.Millisecond)
 		held := must(s.store.Update(t.Context(),
 			queue.EnqueueChange{Queue: "mail", Message: queue.Message{Payload: []byte("1")}}, queue.ClaimChange{Queue: "mail"},

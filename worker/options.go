@@ -17,10 +17,13 @@ import (
 
 // Options configures [Run] or a [Pool]. The zero value is valid.
 //
-// In a pool, Lease, Timeout, Retry, Weight and Middleware may differ
-// between queues; see [Add]. The other fields apply to all queues together.
+// In a pool, each queue may have its own Concurrency, Lease, Timeout, Retry,
+// Weight and Middleware; see [Add]. The other fields apply to all queues.
 type Options struct {
 	// Concurrency is how many handlers run at once, 1000 at most. Zero: 1.
+	//
+	// For a queue of a pool it is at most the pool's, which is also the default.
+	// Set it so that slow handlers cannot occupy every slot.
 	Concurrency int
 
 	// Lease is the length of each lease, from 100 ms to 100 years. The
@@ -63,9 +66,13 @@ type Options struct {
 	Label string
 
 	// Weight is a queue's share of a pool's free slots while other queues have
-	// messages due too. If no queue of the pool has a weight, a queue is served
-	// only when those added before it have nothing due. Otherwise, zero: 1.
+	// messages due too, at most 1,000,000. Zero: 1, so that all get equal shares.
 	Weight int
+
+	// StrictOrder makes a pool serve a queue only when those added before it have
+	// nothing due or are at their own Concurrency. A busy queue can then keep the
+	// later ones waiting for ever. It cannot be combined with Weight.
+	StrictOrder bool
 
 	// StoreFailures is the number of consecutive failures of one kind of call
 	// (claim, settle, renew or wait) at which Run stops. The backoff doubles
@@ -98,9 +105,9 @@ type Options struct {
 	// Nil: time.Now.
 	Now func() time.Time
 
-	// Random returns a duration from 0 to most, inclusive, for jitter and for the
-	// choice between weighted queues. Set it to make a test repeatable. It must be
-	// safe for concurrent use. Nil: a uniform value from math/rand/v2.
+	// Random returns a duration from 0 to most, inclusive, for jitter. Set it to
+	// make a test repeatable. It must be safe for concurrent use. Nil: a uniform
+	// value from math/rand/v2.
 	Random func(most time.Duration) time.Duration
 }
 
@@ -120,6 +127,11 @@ func (o Options) forQueue(own Options) (Options, error) {
 			return o, &queue.FieldError{Field: name, Reason: "applies to the whole pool; pass it to NewPool", Err: queue.ErrInvalid}
 		}
 	}
+	if slots := max(o.Concurrency, 1); own.Concurrency > slots {
+		reason := fmt.Sprintf("is %d, but the pool's is %d; pass at least %[1]d to NewPool", own.Concurrency, slots)
+		return o, &queue.FieldError{Field: "Concurrency", Reason: reason, Err: queue.ErrInvalid}
+	}
+	o.Concurrency = cmp.Or(own.Concurrency, o.Concurrency)
 	o.Lease = cmp.Or(own.Lease, o.Lease)
 	o.Timeout = cmp.Or(own.Timeout, o.Timeout)
 	o.Retry = cmp.Or(own.Retry, o.Retry)
@@ -130,7 +142,7 @@ func (o Options) forQueue(own Options) (Options, error) {
 
 // queueFields are the fields of Options that may differ between the queues of
 // a pool.
-var queueFields = []string{"Lease", "Timeout", "Retry", "Weight", "Middleware"}
+var queueFields = []string{"Concurrency", "Lease", "Timeout", "Retry", "Weight", "Middleware"}
 
 // checked validates the options and fills in the defaults.
 func (o Options) checked() (Options, error) {
@@ -175,6 +187,9 @@ func (o Options) checked() (Options, error) {
 	}
 	if o.Weight < 0 || o.Weight > 1e6 {
 		return o, fmt.Errorf("weight is %d, must be from 0 to 1000000: %w", o.Weight, queue.ErrInvalid)
+	}
+	if o.Weight > 0 && o.StrictOrder {
+		return o, &queue.FieldError{Field: "Weight", Reason: "has no effect with StrictOrder; set only one of them", Err: queue.ErrInvalid}
 	}
 	var err error
 	o.Retry, err = o.Retry.checked()

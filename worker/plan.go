@@ -1,9 +1,6 @@
 package worker
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 // A planner chooses the next batch: which claims to settle, and how many messages
 // to claim from each queue.
@@ -54,8 +51,8 @@ func (p *planner) plan() *batch {
 	return p.batch(ready, shares)
 }
 
-// open returns the sources that may have messages, split by whether their last
-// claim failed.
+// open returns the sources that may have messages and are below their own
+// Concurrency, split by whether their last claim failed.
 func (p *planner) open(ready []*claim) (open, failing []*source) {
 	if p.shutdown.phase != running || p.isolation.forbidsClaims(ready) {
 		return nil, nil
@@ -64,14 +61,25 @@ func (p *planner) open(ready []*claim) (open, failing []*source) {
 		// A settlement may unblock a message with the same key or ID, and a
 		// claim in the same commit is free.
 		switch {
-		case s.empty && settles(ready, s) == 0 || !p.clock.due(s.backoff.after) || !p.clock.due(s.claimAt):
+		case s.empty && countFrom(ready, s) == 0 || !p.clock.due(s.backoff.after) || !p.clock.due(s.claimAt):
 		case s.backoff.failures > 0:
-			failing = append(failing, s)
-		default:
+			if p.room(s, nil) > 0 {
+				failing = append(failing, s)
+			}
+		case p.room(s, ready) > 0:
 			open = append(open, s)
 		}
 	}
 	return open, failing
+}
+
+// room returns how many messages the Concurrency of s allows in the commit that
+// settles ready.
+func (p *planner) room(s *source, ready []*claim) int {
+	if s.o.Concurrency == p.o.Concurrency {
+		return s.o.Concurrency // only the free slots limit it
+	}
+	return s.o.Concurrency - countFrom(p.slots.claims, s) + countFrom(ready, s)
 }
 
 // shares divides the free slots among the sources.
@@ -79,54 +87,59 @@ func (p *planner) shares(open []*source, ready []*claim, free int) []share {
 	switch {
 	case free <= 0 || len(open) == 0:
 		return nil
-	case len(open) > 1 && p.weighted():
-		return p.weightedShares(free, open)
-	case len(open) > 1 && open[0].empty:
-		// Refill only its own slots. A queue at its concurrency limit can settle
-		// in every commit, and would leave the others unused forever.
-		n := min(settles(ready, open[0]), free)
-		return append([]share{{open[0], n}}, p.shares(open[1:], ready, free-n)...)
+	case len(open) > 1 && !p.o.StrictOrder:
+		return p.weightedShares(open, ready, free)
 	}
-	return []share{{open[0], free}}
+	n := min(free, p.room(open[0], ready))
+	if len(open) > 1 && open[0].empty {
+		// Refill only its own slots. A queue at the store's concurrency limit can
+		// settle in every commit, and would leave the others unused forever.
+		n = min(n, countFrom(ready, open[0]))
+	}
+	return append([]share{{open[0], n}}, p.shares(open[1:], ready, free-n)...)
 }
 
-// weighted reports whether any queue has a weight.
-func (p *planner) weighted() bool {
-	return slices.ContainsFunc(p.sources, func(s *source) bool { return s.o.Weight > 0 })
-}
-
-func (s *source) weight() int { return max(s.o.Weight, 1) }
-
-// weightedShares assigns each free slot to a random source, by weight.
-func (p *planner) weightedShares(free int, open []*source) []share {
-	total := 0
-	for _, s := range open {
-		total += s.weight()
+// weightedShares gives each free slot to the source whose turn is next.
+func (p *planner) weightedShares(open []*source, ready []*claim, free int) []share {
+	shares := make([]share, len(open))
+	room := make([]int, len(open))
+	for i, s := range open {
+		shares[i].source = s
+		room[i] = p.room(s, ready)
 	}
-	n := make([]int, len(open))
 	for range free {
-		// The duration serves as a plain integer here.
-		at := int(p.o.Random(time.Duration(total - 1)))
+		next := -1
 		for i, s := range open {
-			at -= s.weight()
-			if at < 0 {
-				n[i]++
-				break
+			if shares[i].n < room[i] && (next < 0 || s.turnIn < open[next].turnIn) {
+				next = i
 			}
 		}
-	}
-	var shares []share
-	for i, s := range open {
-		if n[i] > 0 {
-			shares = append(shares, share{s, n[i]})
+		if next < 0 {
+			break
 		}
+		shares[next].n++
+		p.takeTurn(open[next])
 	}
-	return shares
+	return slices.DeleteFunc(shares, func(s share) bool { return s.n == 0 })
 }
 
-// settles counts the messages of a source that are ready to be settled.
-func settles(ready []*claim, s *source) (n int) {
-	for _, m := range ready {
+// round is the virtual time in which each source gets as many turns as its Weight.
+const round int64 = 1 << 40
+
+// takeTurn advances the virtual time to the turn of s, and schedules its next one
+// (stride scheduling). A source that has missed its turn is next in line, but it
+// does not save up turns while it is empty.
+func (p *planner) takeTurn(s *source) {
+	passed := s.turnIn
+	for _, other := range p.sources {
+		other.turnIn = max(0, other.turnIn-passed)
+	}
+	s.turnIn = round / int64(max(s.o.Weight, 1))
+}
+
+// countFrom counts the claims that belong to a source.
+func countFrom(claims []*claim, s *source) (n int) {
+	for _, m := range claims {
 		if m.source == s {
 			n++
 		}

@@ -37,11 +37,12 @@ type Pool struct {
 // store, but may use other wrappers around it, which the pool does not call.
 func NewPool(store queue.Store, o Options) *Pool { return &Pool{store: store, o: o} }
 
-// Add adds a queue to a pool that is not running yet. Unless a queue has a
-// Weight, earlier queues have priority.
+// Add adds a queue to a pool that is not running yet. Queues that have messages
+// due take turns at the free slots; see Options.Weight and Options.StrictOrder.
 //
-// o may set Lease, Timeout, Retry and Weight, which replace the pool's
-// values, and Middleware, which runs inside the pool's. [Pool.Run] reports
+// o may set Concurrency, which limits how many of the pool's slots the queue
+// uses at once; Lease, Timeout, Retry and Weight, which replace the pool's
+// values; and Middleware, which runs inside the pool's. [Pool.Run] reports
 // any other field, and other invalid arguments, as queue.ErrInvalid.
 func Add[T any](p *Pool, q queue.Queue[T], h Handler[T], o Options) {
 	s := source{name: q.Name(), o: o}
@@ -123,6 +124,7 @@ type source struct {
 	empty   bool        // the last claim was short, and nothing has become due since
 	backoff callBackoff // of its claims
 	fireAt  time.Time   // when to call FirePeriodic, unless it is empty
+	turnIn  int64       // virtual time until its turn; see takeTurn
 
 	expectSuspect bool      // the last message that was claimed or reaped is a suspect
 	yieldUntil    time.Time // until then, other workers claim first after a wake-up

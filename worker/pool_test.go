@@ -40,7 +40,7 @@ func TestStrictPool(t *testing.T) {
 		for i := range 3 {
 			s.put("low", fmt.Sprint(i), "")
 		}
-		w := s.pool(Options{}, []string{"high", "low"})
+		w := s.pool(Options{StrictOrder: true}, []string{"high", "low"})
 		s.pass(1500 * time.Millisecond) // low/1 is running
 		s.put("high", "0", "")
 		s.put("high", "1", "")
@@ -53,6 +53,56 @@ func TestStrictPool(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A backlog in the first queue does not delay the second. A queue that was empty
+// has not saved up turns either.
+func TestPoolIsFairByDefault(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		for i := range 120 {
+			s.put("mails", fmt.Sprint(i), "")
+		}
+		s.put("webhooks", "first", "")
+		w := s.pool(Options{Concurrency: 8}, []string{"mails", "webhooks"})
+		synctest.Wait()
+		want(t, "the first webhook has started", s.status("webhooks").Processing, 1)
+		s.pass(4500 * time.Millisecond)
+		for i := range 120 {
+			s.put("webhooks", fmt.Sprint(i), "")
+		}
+		before := s.status("mails").Counters.Claimed
+		s.pass(5 * time.Second)
+		if mails := s.status("mails").Counters.Claimed - before; mails < 19 || mails > 21 {
+			t.Errorf("%d of the next 40 messages were mails, want half", mails)
+		}
+		w.wantStop()
+	})
+}
+
+func TestConcurrencyOfOneQueue(t *testing.T) {
+	for _, strict := range []bool{true, false} {
+		withFixture(t, func(s *fixture) {
+			pool := NewPool(s.tap, s.options(Options{Concurrency: 8, StrictOrder: strict}))
+			Add(pool, queue.New[string](s.tap, "slow"), workFor(time.Minute), Options{Concurrency: 3})
+			Add(pool, queue.New[string](s.tap, "fast"), workFor(time.Second), Options{})
+			for i := range 10 {
+				s.put("slow", fmt.Sprint(i), "")
+			}
+			w := s.run(pool.Run)
+			s.pass(90 * time.Second)
+			for i := range 10 {
+				s.put("fast", fmt.Sprint(i), "")
+			}
+			synctest.Wait()
+			want(t, "slow and fast handlers", []uint64{s.status("slow").Processing, s.status("fast").Processing}, []uint64{3, 5})
+			s.pass(151 * time.Second)
+			want(t, "slow messages after four minutes", s.status("slow").Counters.Completed, 10)
+			if turns := s.turns.Load(); turns > 1000 {
+				t.Errorf("the loop ran %d times while a queue was at its limit", turns)
+			}
+			w.wantStop()
+		})
+	}
 }
 
 // An idle pool uses one WaitDue call and one Reap call for all its queues.
@@ -76,23 +126,14 @@ func TestPoolWaitsInOneCall(t *testing.T) {
 	})
 }
 
-// Free slots are drawn one by one, by weight, and claimed in one commit.
+// Free slots are given out one by one, by weight, and claimed in one commit.
 func TestWeightedPool(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		for i := range 20 {
 			s.put("big", fmt.Sprint(i), "")
 			s.put("small", fmt.Sprint(i), "")
 		}
-		o := Options{Concurrency: 4}
-		turn := 0
-		o.Random = func(most time.Duration) time.Duration {
-			if most != 3 { // weights 3 and 1
-				return most / 2
-			}
-			turn++
-			return time.Duration(turn % 4)
-		}
-		w := s.pool(o, []string{"big", "small"}, 3, 1)
+		w := s.pool(Options{Concurrency: 4}, []string{"big", "small"}, 3, 1)
 		synctest.Wait()
 		want(t, "store calls", s.tap.takeCalls(), []string{"reap big small", "claim big 3, claim small 1"})
 		s.pass(3500 * time.Millisecond)
@@ -117,8 +158,8 @@ func TestWeightedPoolWithEmptyQueue(t *testing.T) {
 
 // Failing claims on one queue block neither settlements nor other queues.
 func TestPoolWithQueueThatCannotBeClaimed(t *testing.T) {
-	for _, weight := range []int{0, 1} {
-		t.Run(fmt.Sprintf("weight %d", weight), func(t *testing.T) {
+	for _, strict := range []bool{true, false} {
+		t.Run(fmt.Sprint("strict ", strict), func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.put("bad", "0", "")
 				for i := range 40 {
@@ -130,7 +171,7 @@ func TestPoolWithQueueThatCannotBeClaimed(t *testing.T) {
 					}
 					return nil
 				}
-				w := s.pool(Options{Concurrency: 2, Weight: weight}, []string{"bad", "good"})
+				w := s.pool(Options{Concurrency: 2, StrictOrder: strict}, []string{"bad", "good"})
 				s.pass(10500 * time.Millisecond)
 				if n := len(s.noted()); n < 18 {
 					t.Errorf("%d handlers of the healthy queue started in 10 s, want at least 18", n)
@@ -198,9 +239,19 @@ func TestPoolRefusals(t *testing.T) {
 			}, "already"},
 			{"an option of the whole pool", func() *Pool {
 				pool := NewPool(s.tap, Options{})
+				Add(pool, mail, h, Options{StrictOrder: true})
+				return pool
+			}, "StrictOrder applies to the whole pool"},
+			{"more slots than the pool has", func() *Pool {
+				pool := NewPool(s.tap, Options{})
 				Add(pool, mail, h, Options{Concurrency: 2})
 				return pool
-			}, "Concurrency applies to the whole pool"},
+			}, "pass at least 2 to NewPool"},
+			{"a weight in a strict pool", func() *Pool {
+				pool := NewPool(s.tap, Options{StrictOrder: true})
+				Add(pool, mail, h, Options{Weight: 2})
+				return pool
+			}, "Weight has no effect with StrictOrder"},
 			{"a bad name", func() *Pool {
 				pool := NewPool(s.tap, Options{})
 				Add(pool, queue.New[string](s.tap, "a//b"), h, Options{})

@@ -89,7 +89,6 @@ func (s *fixture) crashRepeatedly(maxExpiries uint64, keys int, crashAfter time.
 			return err
 		}
 		o := s.options(Options{Concurrency: 8})
-		o.Weight = 1
 		pool := NewPool(store, o)
 		for _, name := range names {
 			Add(pool, queue.New[string](store, name), h, Options{Retry: RetryPolicy{MaxExpiries: maxExpiries}})

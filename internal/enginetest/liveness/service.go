@@ -80,12 +80,8 @@ func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
 			ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger, Now: s.clock.now, Random: random,
 		})
 	}
-	weight := 0
-	if v.weighted {
-		weight = 1
-	}
 	g := worker.NewPool(store, worker.Options{
-		Concurrency: v.concurrency, Weight: weight,
+		Concurrency: v.concurrency, StrictOrder: !v.weighted,
 		ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger, Now: s.clock.now, Random: random,
 	})
 	for _, name := range v.queues {
