@@ -110,13 +110,26 @@ type Consumer interface {
 	// The next claim may still find nothing.
 	WaitDue(ctx context.Context, queues ...string) error
 
-	// NextDue is WaitDue without the wait. If WaitDue would return at once, ready
-	// is true and next is zero. Otherwise next is the earliest time, on the
-	// store's clock, at which a scheduled message or a tick is due, a message
-	// expires, a pause ends or a rate limit allows a claim again. It is zero if there is no such time.
-	NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error)
+	// NextDue is WaitDue without the wait. It reports when the queues have work.
+	NextDue(ctx context.Context, queues ...string) (Due, error)
 
 	// WaitCancelled blocks until some of 1 to 10,000 claims are cancelled or no
 	// longer valid, and returns their receipts. An [ExtendChange] shows which.
 	WaitCancelled(ctx context.Context, receipts ...Receipt) ([]Receipt, error)
+}
+
+// Due is the result of NextDue.
+type Due struct {
+	// Ready is true if WaitDue would return at once. The other fields are then zero.
+	Ready bool
+
+	// Next is the earliest time, on the store's clock, at which a scheduled
+	// message or a tick is due, a message expires, a pause ends or a rate limit
+	// allows a claim again. Zero: there is no such time.
+	Next time.Time
+
+	// MessageIn is how long it takes at least until a message that is pending now
+	// can be claimed, after its delay and any pause or rate window. Unlike Next, it
+	// ignores ticks and expiries. Zero: time alone makes no message claimable.
+	MessageIn time.Duration
 }

@@ -24,7 +24,7 @@ type claim struct {
 	held    bool // it is a suspect whose handler waits for the other messages
 	alone   bool // its handler was started as a suspect
 
-	advanced atomic.Bool // a step of this attempt has been saved
+	advanced atomic.Bool // this attempt is known to have changed the checkpoint
 
 	cancelling bool // the store has reported that the message is cancelled
 	watched    bool // it has been passed to WaitCancelled

@@ -23,13 +23,21 @@ import (
 // error. Any other error takes its place. A message that fails for another
 // reason is not an error.
 //
-// For a time budget, give ctx a deadline. The worker then drains as Run does,
-// and that is not an error. Without one, it runs for as long as producers or
-// schedules add messages as fast as it handles them.
+// For a time budget, give ctx a deadline. At the deadline the worker drains as
+// Run does, and that is not an error. Without one, it runs for as long as
+// producers or schedules add messages as fast as it handles them.
 //
-// It differs from Run in two more ways, which make sure that it ends. A message
-// that has snoozed or paused is not handled again in the same call. And
-// StoreFailures also limits the failures that Run waits out, such as an unreachable server.
+// With a budget, it also waits for a message that can be claimed within 30 s and
+// before the deadline, such as after a retry delay, a rate window or a timed
+// pause. It does not wait for a tick. It stops waiting once a minute has passed
+// without an ack or the end of an attempt that changed its checkpoint.
+//
+// A message that has snoozed runs again in the same call only if that attempt
+// changed its checkpoint. One that has asked for a pause also runs again for as
+// long as the worker would wait.
+//
+// Unlike in Run, StoreFailures also limits the failures that Run waits out, such
+// as an unreachable server.
 func RunUntilIdle[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) (next time.Time, err error) {
 	p := NewPool(q.Store(), o)
 	Add(p, q, h, Options{})
@@ -59,12 +67,25 @@ type untilIdle struct {
 	reaper *reaper
 	waiter *waiter
 
-	began   time.Time
-	checks  callBackoff
-	snoozed map[queue.Ref]bool
+	began      time.Time
+	deadline   time.Time // of the budget; zero: none
+	progressAt time.Time // of the start, or of the last ack or changed checkpoint
+	checks     callBackoff
+
+	// returned has the messages whose last attempt in this run neither failed nor
+	// made progress: they snoozed, paused or had no handler.
+	returned map[queue.Ref]Action
 
 	damaged      int // messages that claims have failed
 	firstDamaged *queue.DamagedError
+}
+
+func newUntilIdle(ctx context.Context, w *worker) *untilIdle {
+	u := &untilIdle{env: w.env, reaper: w.reaper, waiter: w.waiter, returned: map[queue.Ref]Action{}}
+	u.began = time.Now()
+	u.progressAt = u.began
+	u.deadline, _ = ctx.Deadline()
+	return u
 }
 
 // noteDamage records a message that a claim has failed.
@@ -90,6 +111,14 @@ func (u *untilIdle) damageError() error {
 // claim finds.
 const maxIdleWakeups = 100
 
+// A run with a budget waits for a message for at most longestIdleWait at a time,
+// and until maxWithoutProgress after its last progress. The extra millisecond
+// admits a delay of 30 s, whose end the store rounds up.
+const (
+	longestIdleWait    = 30*time.Second + time.Millisecond
+	maxWithoutProgress = time.Minute
+)
+
 // check stops RunUntilIdle if no work is left. An empty claim does not prove
 // that, because a reap or a follow-up may have added a message since.
 func (u *untilIdle) check() {
@@ -100,43 +129,99 @@ func (u *untilIdle) check() {
 		return
 	}
 	names := u.sources.names()
+	skipped := u.skipped()
 	u.calls.begin(OpWait, func() func() {
-		_, ready, err := u.store.NextDue(u.shutdown.claimCtx, names...)
-		return func() { u.checked(ready, err) }
+		due, err := u.nextDue(u.shutdown.claimCtx, names, skipped)
+		return func() { u.checked(due, err) }
 	})
 }
 
-func (u *untilIdle) checked(ready bool, err error) {
+// skipped counts the messages that the run does not wait for.
+func (u *untilIdle) skipped() (n uint64) {
+	for _, action := range u.returned {
+		if action != ActionPause {
+			n++
+		}
+	}
+	return n
+}
+
+// nextDue is the store's NextDue, but without a MessageIn if only the skipped
+// messages are waiting. It does not run in the loop's goroutine.
+func (u *untilIdle) nextDue(ctx context.Context, names []string, skipped uint64) (queue.Due, error) {
+	due, err := u.store.NextDue(ctx, names...)
+	if err != nil || due.MessageIn == 0 || skipped == 0 {
+		return due, err
+	}
+	status, err := u.store.Status(ctx, queue.StatusOptions{Queues: names})
+	if err != nil {
+		return due, err
+	}
+	var waiting uint64
+	for _, q := range status.Queues {
+		waiting += q.Ready + q.Scheduled
+	}
+	if waiting <= skipped {
+		due.MessageIn = 0
+	}
+	return due, nil
+}
+
+// checked stops the run or schedules the next check. Until then, WaitDue wakes
+// the worker as usual.
+func (u *untilIdle) checked(due queue.Due, err error) {
+	messageAt := u.clock.now.Add(due.MessageIn)
 	switch {
 	case cancelledBy(u.shutdown.claimCtx, err):
 	case err != nil:
 		u.failures.record(OpWait, &u.checks, err)
-	case ready && u.waiter.emptyWakeups < maxIdleWakeups:
+	case due.Ready && u.waiter.emptyWakeups < maxIdleWakeups:
 		u.checks.reset()
-		u.checks.after = u.clock.now.Add(emptyWakeupPause) // meanwhile, WaitDue returns
+		u.checks.after = u.clock.now.Add(emptyWakeupPause)
+	case due.MessageIn > 0 && due.MessageIn <= longestIdleWait && u.mayWaitUntil(messageAt):
+		u.checks.reset()
+		u.checks.after = messageAt
 	default:
 		u.shutdown.stopClaiming(0)
 	}
 }
 
-// noteSnooze records a handler's verdict for snoozeAgain.
-func (u *untilIdle) noteSnooze(m *claim, v verdict) {
-	// A sleep does not repeat.
-	if !v.sleeps && (v.action == ActionSnooze || v.action == ActionPause) {
-		u.snoozed[m.d.Receipt.Ref()] = true
+// mayWaitUntil reports whether the run has a budget that lasts beyond t, and has
+// made progress recently enough to wait until then.
+func (u *untilIdle) mayWaitUntil(t time.Time) bool {
+	return t.Before(u.deadline) && t.Sub(u.progressAt) <= maxWithoutProgress
+}
+
+// noteResult records how a handler has ended.
+func (u *untilIdle) noteResult(m *claim, v verdict) {
+	ref := m.d.Receipt.Ref()
+	delete(u.returned, ref)
+	switch {
+	case v.acks() || m.advanced.Load() || v.checkpoint != nil:
+		u.progressAt = u.clock.now
+	case v.sleeps: // its checkpoint keeps it from repeating any work
+	case v.action == ActionSnooze || v.action == ActionPause || v.action == ActionUnhandled:
+		u.returned[ref] = v.action
 	}
 }
 
 // snoozeAgain returns a message to its queue, without running the handler, if it
-// has snoozed during this RunUntilIdle. Otherwise the first messages of a long
+// must not run again in this RunUntilIdle. Otherwise the first messages of a long
 // backlog would be due again before the last had their turn. The delay grows
 // with the run, so that it soon outlasts a pass over the queue.
 func (u *untilIdle) snoozeAgain(m *claim) bool {
-	if !u.snoozed[m.d.Receipt.Ref()] {
+	ref := m.d.Receipt.Ref()
+	action := u.returned[ref]
+	again := action == ActionSnooze || action == ActionPause && !u.mayWaitUntil(u.clock.now)
+	if !again {
 		return false
 	}
-	delay := bounded(time.Second + u.clock.now.Sub(u.began))
-	m.settleAs(snooze{delay}.verdict(verdict{cause: "not started: it has already snoozed in this run"}), u.o.Random)
+	u.returned[ref] = ActionSnooze
+	delay := time.Second + u.clock.now.Sub(u.began)
+	if !u.deadline.IsZero() {
+		delay += longestIdleWait // so that the run does not wait for it
+	}
+	m.settleAs(snooze{bounded(delay)}.verdict(verdict{cause: "not started: it has already snoozed in this run"}), u.o.Random)
 	return true
 }
 
@@ -161,15 +246,15 @@ func (u *untilIdle) nextWork(ctx context.Context) (time.Time, error) {
 	if len(waiting) == 0 {
 		return time.Time{}, nil
 	}
-	next, ready, err := u.store.NextDue(ctx, waiting...)
+	due, err := u.store.NextDue(ctx, waiting...)
 	now := time.Now()
 	switch {
 	case err != nil:
 		return time.Time{}, fmt.Errorf("find the next work: %w", err)
-	case ready:
+	case due.Ready:
 		return now, nil
-	case leased && (next.IsZero() || next.After(now.Add(u.lease))):
+	case leased && (due.Next.IsZero() || due.Next.After(now.Add(u.lease))):
 		return now.Add(u.lease), nil
 	}
-	return next, nil
+	return due.Next, nil
 }

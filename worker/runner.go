@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,10 @@ import (
 type runner struct {
 	*env
 	base context.Context // for handlers; never cancelled
+
+	// comparesCheckpoints makes the runner notice a checkpoint that a handler has
+	// saved by calling the store. That costs a read, and only RunUntilIdle needs it.
+	comparesCheckpoints bool
 
 	results    chan result
 	progressed chan struct{} // a handler has reported progress or saved a step
@@ -42,10 +47,30 @@ func (r *runner) start(m *claim) {
 	d := m.d
 	m.d.Payload = nil // the handler owns it now
 	m.d.Checkpoint = nil
+	var delivered []byte
+	if r.comparesCheckpoints {
+		delivered = bytes.Clone(d.Checkpoint)
+	}
 	startAttempt(ctx, &claimHost{r, m}, d, run, m.source.o.Retry, func(v verdict) {
 		cancel(nil)
+		if r.comparesCheckpoints && !v.acks() {
+			r.compareCheckpoint(m, delivered)
+		}
 		r.results <- result{m, v} // never blocks: the buffer has one entry per slot
 	})
+}
+
+// compareCheckpoint marks m as advanced if the store has a checkpoint other than
+// the delivered one. If the read fails, the run at worst ends early and leaves
+// the message to the next. It runs in the handler's goroutine.
+func (r *runner) compareCheckpoint(m *claim, delivered []byte) {
+	if m.advanced.Load() {
+		return
+	}
+	e, err := r.store.Show(r.shutdown.claimCtx, m.d.Receipt.Ref())
+	if err == nil && e.Checkpoint != nil && !bytes.Equal(e.Checkpoint, delivered) {
+		m.advanced.Store(true)
+	}
 }
 
 // A result carries a handler's verdict to the loop.

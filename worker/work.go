@@ -89,7 +89,7 @@ func (w *worker) finish(m *claim, v verdict) {
 	}
 	w.isolation.survived(m, v)
 	if w.untilIdle != nil {
-		w.untilIdle.noteSnooze(m, v)
+		w.untilIdle.noteResult(m, v)
 	}
 	if v.action == ActionUnhandled {
 		m.source.yieldUntil = w.clock.now.Add(yieldPeriod)

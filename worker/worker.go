@@ -58,7 +58,8 @@ func newWorker(ctx context.Context, store queue.Store, sources sources, o Option
 	w.cancels = &cancelWatch{env: e}
 	w.ticker = &ticker{env: e}
 	if finite {
-		w.untilIdle = &untilIdle{env: e, reaper: w.reaper, waiter: w.waiter, began: time.Now(), snoozed: map[queue.Ref]bool{}}
+		w.untilIdle = newUntilIdle(ctx, w)
+		w.runner.comparesCheckpoints = true
 	}
 	return w
 }

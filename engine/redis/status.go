@@ -25,6 +25,7 @@ type scanStep struct {
 	Found     string // the queue that the scan was looking for; nothing else is set
 	Status    queue.Status
 	Now, Next int64 // the server's time, and the next due time or 0
+	Claimable int64 // when a pending message can be claimed, or 0
 
 	Position    scanPosition
 	Deleted     []string // since the previous step
@@ -35,7 +36,7 @@ type scanStep struct {
 // at the revision of the last step.
 func (r *runner) scan(ctx context.Context, name string, selection any, confirm bool) (scanStep, error) {
 	var step scanStep
-	var next int64
+	var next, claimable int64
 	queues := map[string]queue.QueueStatus{}
 	repeated := 0
 	for {
@@ -60,9 +61,13 @@ func (r *runner) scan(ctx context.Context, name string, selection any, confirm b
 		if step.Next != 0 && (next == 0 || step.Next < next) {
 			next = step.Next
 		}
+		if step.Claimable != 0 && (claimable == 0 || step.Claimable < claimable) {
+			claimable = step.Claimable
+		}
 		if !step.More {
 			step.Status.Queues = queues
 			step.Next = next
+			step.Claimable = claimable
 			return step, nil
 		}
 	}

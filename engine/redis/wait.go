@@ -118,15 +118,15 @@ func (r *runner) handOver(ctx context.Context, lines []string) {
 }
 
 // NextDue implements queue.Store.
-func (s operations) NextDue(ctx context.Context, queues ...string) (next time.Time, ready bool, err error) {
+func (s operations) NextDue(ctx context.Context, queues ...string) (queue.Due, error) {
 	if err := checkQueues(queues); err != nil {
-		return time.Time{}, false, err
+		return queue.Due{}, err
 	}
 	all, err := s.r.scan(ctx, "due", dueOptions{Queues: queues}, false)
-	if err != nil || all.Next == 0 {
-		return time.Time{}, all.Found != "", err
+	if err != nil || all.Found != "" {
+		return queue.Due{Ready: all.Found != ""}, err
 	}
-	return time.UnixMilli(all.Next), false, nil
+	return core.DueAt(all.Now, all.Next, all.Claimable), nil
 }
 
 // WaitOutcome implements queue.Store. It returns an outcome only when the

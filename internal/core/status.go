@@ -1,6 +1,10 @@
 package core
 
-import "example.com/holdfast/queue"
+import (
+	"time"
+
+	"example.com/holdfast/queue"
+)
 
 // Status returns the status of the named queues, or of all.
 func (tx *Tx) Status(names []string) queue.Status {
@@ -118,6 +122,53 @@ func (tx *Tx) due(names []string) (yes bool, next int64) {
 		}
 	}
 	return false, next
+}
+
+// describeDue returns the result of NextDue.
+func (tx *Tx) describeDue(names []string) queue.Due {
+	ready, next := tx.due(names)
+	if ready {
+		return queue.Due{Ready: true}
+	}
+	var claimable int64
+	for _, q := range tx.selectQueues(names) {
+		claimable = earliest(claimable, q.claimableAt())
+	}
+	return DueAt(tx.Now.Millis(), next, claimable)
+}
+
+// DueAt returns the queue.Due of queues that are not ready. The arguments are
+// Unix milliseconds, and 0 means never.
+func DueAt(now, next, claimable int64) queue.Due {
+	due := queue.Due{Next: optionalTime(next)}
+	if claimable != 0 {
+		due.MessageIn = max(time.UnixMilli(claimable).Sub(time.UnixMilli(now)), time.Millisecond)
+	}
+	return due
+}
+
+// claimableAt returns the earliest time at which a pending message can be claimed
+// without another commit, or 0 if there is none.
+func (q *queueTx) claimableAt() int64 {
+	if q.importing() || q.Removal != "" || q.Paused {
+		return 0
+	}
+	allowed, refill := q.allowance()
+	if allowed == 0 && refill == 0 { // the queue is at its concurrency limit
+		return 0
+	}
+	opens := max(q.pausedUntil(), refill)
+	if q.Counts.claimable() > 0 {
+		return opens
+	}
+	first := q.nextHoldEnd()
+	if m := q.nextDue(); m != nil {
+		first = earliest(first, m.NotBefore)
+	}
+	if first == 0 {
+		return 0
+	}
+	return max(first, opens)
 }
 
 // earliest returns the earlier of two times, where 0 means never.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/internal/validate"
@@ -104,14 +103,8 @@ func (s *Store) WaitDue(ctx context.Context, names ...string) error {
 }
 
 // NextDue implements queue.Store.
-func (s *Store) NextDue(ctx context.Context, names ...string) (next time.Time, ready bool, err error) {
-	var millis int64
-	ready, err = read(ctx, s.Client, CheckQueues(names), call("due", names), func(tx *Tx) (due bool, _ error) {
-		due, millis = tx.due(names)
-		return due, nil
+func (s *Store) NextDue(ctx context.Context, names ...string) (queue.Due, error) {
+	return read(ctx, s.Client, CheckQueues(names), call("due", names), func(tx *Tx) (queue.Due, error) {
+		return tx.describeDue(names), nil
 	})
-	if err != nil || millis == 0 {
-		return time.Time{}, ready, err
-	}
-	return time.UnixMilli(millis), false, nil
 }

@@ -43,9 +43,9 @@ func TestClaimCostIsIndependentOfGroups(t *testing.T) {
 			}
 			f.putIn("active", state, "", 0)
 			base := f.tx.Base
-			_, ready, err := f.NextDue(ctx, "q")
+			next, err := f.NextDue(ctx, "q")
 			f.is(err, nil)
-			f.equal(ready, true)
+			f.equal(next.Ready, true)
 			due := f.tables.touched
 			got := must(f.Claim(ctx, "q", queue.ClaimOptions{})).Deliveries[0]
 			f.equal(f.tx.Base, base+1)

@@ -128,15 +128,15 @@ func (r *run) claim(ctx context.Context, name string) (_ queue.Delivery, found b
 		if len(claimed.Deliveries) > 0 {
 			return claimed.Deliveries[0], true, nil
 		}
-		next, ready, err := r.store.NextDue(ctx, name)
+		due, err := r.store.NextDue(ctx, name)
 		if err != nil {
 			return queue.Delivery{}, false, err
 		}
-		if next.IsZero() && !ready || moves == maxClockMoves {
+		if due.Next.IsZero() && !due.Ready || moves == maxClockMoves {
 			return queue.Delivery{}, false, fmt.Errorf("the job cannot finish, because message %q never becomes due; "+
 				"its queue may be paused, or it may wait for children in another queue", waiting.ID)
 		}
-		r.clock.Store(max(next.UnixMilli(), r.clock.Load()+1))
+		r.clock.Store(max(due.Next.UnixMilli(), r.clock.Load()+1))
 		r.store.Recheck()
 	}
 }

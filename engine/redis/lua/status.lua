@@ -114,8 +114,21 @@ local function hasDueWork(step, q)
   return false
 end
 
+-- claimableAt returns the earliest time at which a pending message of q can be
+-- claimed without another commit, or nil.
+local function claimableAt(q)
+  if q.Removal ~= '' or q.Paused then return nil end
+  local allowed, refill = q:allowance()
+  if allowed == 0 and not refill then return nil end
+  local opens = max(tx.pauseEnd(q.Pause) or 0, refill or 0)
+  if q.Counts.ready > q.Counts.held then return opens end
+  local first = {Next = q:nextHoldEnd()}
+  noteNextDue(first, q)
+  return first.Next and max(first.Next, opens)
+end
+
 -- due finds a queue in which a claim has work to do. With a seat, it returns only
--- the times that this handle must keep.
+-- the times that this handle must keep. Without one, it also sets Claimable.
 function calls.due(o, at)
   local any = not o.Queues[1]
   local queues, step = tx.selectQueues(o.Queues, at)
@@ -123,6 +136,8 @@ function calls.due(o, at)
     local own = {}
     if hasDueWork(own, q) then return {Found = q.name} end
     noteTime(step, own.Next and tx.timeFor(any and '' or q.name, o.Seat, own.Next))
+    local claimable = o.Seat == '' and claimableAt(q)
+    if claimable then step.Claimable = min(step.Claimable or claimable, claimable) end
   end
   return step
 end

@@ -59,7 +59,7 @@ func (s *fixture) calls() []call {
 		{"WaitOutcome", func(ctx context.Context) error { return errOf(s.Store.WaitOutcome(ctx, r.Ref())) }},
 		{"Children", func(ctx context.Context) error { return errOf(s.Store.Children(ctx, r.Ref())) }},
 		{"NextDue", func(ctx context.Context) error {
-			_, _, err := s.Store.NextDue(ctx, mail)
+			_, err := s.Store.NextDue(ctx, mail)
 			return err
 		}},
 		{"FirePeriodic", func(ctx context.Context) error { return errOf(s.Store.FirePeriodic(ctx)) }},

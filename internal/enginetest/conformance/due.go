@@ -21,6 +21,7 @@ var dueCases = []testCase{
 	{"wakes every waiter", dueMany},
 	{"no wake-up is missed", dueNoneMissed},
 	{"the next due time", dueNext},
+	{"the wait for a pending message", dueMessageIn},
 	{"refused names", dueRefused},
 }
 
@@ -201,10 +202,10 @@ func dueNoneMissed(s *fixture) {
 
 func (s *fixture) wantNextDue(wantNext time.Time, wantReady bool, names ...string) {
 	s.Helper()
-	next, ready, err := s.Store.NextDue(s.ctx, names...)
+	due, err := s.Store.NextDue(s.ctx, names...)
 	s.must(err)
-	if !next.Equal(wantNext) || ready != wantReady {
-		s.Fatalf("NextDue(%q) = %v, %v; want %v, %v", names, next, ready, wantNext, wantReady)
+	if !due.Next.Equal(wantNext) || due.Ready != wantReady {
+		s.Fatalf("NextDue(%q) = %v, %v; want %v, %v", names, due.Next, due.Ready, wantNext, wantReady)
 	}
 }
 
@@ -221,8 +222,42 @@ func dueNext(s *fixture) {
 	s.wantNextDue(now.Add(3*minute), false)
 }
 
+func dueMessageIn(s *fixture) {
+	want := func(what string, wait time.Duration) {
+		s.Helper()
+		due, err := s.Store.NextDue(s.ctx, mail, spool)
+		s.must(err)
+		equal(s, what, due.MessageIn, wait)
+	}
+	_, err := s.Store.SetPeriodic(s.ctx, queue.Periodic{
+		Queue: mail, Name: "tick", Every: time.Second, Message: queue.Message{Payload: []byte("1")},
+	})
+	s.must(err)
+	want("a tick", 0)
+	s.configure(mail, queue.Settings{Rate: queue.Rate{Count: 1, Per: 2 * minute}})
+	s.put(mail, "first")
+	s.take(mail, "first")
+	want("a rate window without a message", 0)
+	s.put(mail, "late", s.after(9*minute))
+	want("a delay that outlasts the window", 9*minute)
+	s.pauseGroup("a", 5*minute)
+	s.putGrouped("a1")
+	want("a paused group", 5*minute)
+	s.put(mail, "ready")
+	want("a rate window", 2*minute)
+	s.pauseFor(mail, 3*minute)
+	want("a pause that outlasts the window", 3*minute)
+	s.configure(mail, queue.Settings{Concurrency: 1})
+	want("the concurrency limit", 0)
+	s.configure(mail, queue.Settings{})
+	s.put(spool, "other", s.after(4*minute))
+	want("the earlier of two queues", 3*minute)
+	s.pauseFor(mail, 0)
+	want("a pause without an end", 4*minute)
+}
+
 func dueRefused(s *fixture) {
-	_, _, err := s.Store.NextDue(s.ctx, mail, "a//b")
+	_, err := s.Store.NextDue(s.ctx, mail, "a//b")
 	s.is(err, queue.ErrInvalid)
 	s.is(s.Store.WaitDue(s.ctx, mail, "a//b"), queue.ErrInvalid)
 }

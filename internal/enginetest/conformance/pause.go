@@ -139,9 +139,9 @@ func pauseTimed(s *fixture) {
 	s.sameTime("paused until", s.status(mail).PausedUntil, until)
 	s.wantBlocker(mail, "a", queue.Blocker{Reason: queue.BlockedByPause, Until: until})
 	s.wantFindings("warning paused mail")
-	next, _, err := s.Store.NextDue(s.ctx, mail)
+	due, err := s.Store.NextDue(s.ctx, mail)
 	s.must(err)
-	s.sameTime("next due", next, until)
+	s.sameTime("next due", due.Next, until)
 
 	p.returns(func() { s.Advance(time.Millisecond) })
 	equal(s, "paused", s.status(mail).Paused, false)

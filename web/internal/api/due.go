@@ -54,8 +54,8 @@ func waitDue(ctx context.Context, s *Server, in waitDueIn) (waitDueOut, error) {
 // dueQueues returns those of the queues that have a message to claim. It halves
 // the list, because usually only one of many has.
 func (s *Server) dueQueues(ctx context.Context, names []string) ([]string, error) {
-	_, ready, err := s.Store.NextDue(ctx, names...)
-	if err != nil || !ready {
+	due, err := s.Store.NextDue(ctx, names...)
+	if err != nil || !due.Ready {
 		return []string{}, err
 	}
 	if len(names) == 1 {

@@ -59,7 +59,7 @@ HOLDFAST_ID. Its exit status decides what happens to the message:
   0      completed
   65     failed, with no retry
   75     tried again later, without counting a failure; for being offline
-  other  retried with backoff, and failed after --max-failures
+  other  retried with backoff, and failed after --max-failures; for HTTP 503
 
 After HTTP 429, use: echo "pause-group 60" >&2; exit 75
 A long job can resume after a crash; see "holdfast step --help".
@@ -153,7 +153,7 @@ environment, results and signals.`,
 	flags.BoolVar(&w.recover, "recover", false, "recover the store automatically after a crash")
 	flags.BoolVar(&w.untilComplete, "until-complete", false, "exit once nothing is pending or processing")
 	flags.BoolVar(&w.untilIdle, "until-idle", false, "run what is ready, print when more is due and exit; for cron")
-	flags.DurationVar(&w.budget, "budget", 0, "with --until-idle, stop claiming after this long, and --drain")
+	flags.DurationVar(&w.budget, "budget", 0, "with --until-idle, run for up to this long, and wait for work that is due within 30s")
 	flags.BoolVarP(&w.verbose, "verbose", "v", false, "also log completed messages")
 	return cmd
 }
