@@ -99,6 +99,24 @@ func TestLongOutage(t *testing.T) {
 	}
 }
 
+func TestScheduledRunTestsTheNetworkOnce(t *testing.T) {
+	var offline atomic.Bool
+	offline.Store(true)
+	store := setUp(t, []string{"a"}, func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if offline.Swap(false) {
+			panic(http.ErrAbortHandler)
+		}
+	})
+	for _, want := range []uint64{0, 1} {
+		exampletest.Run(t, "spool", "run", "--until-idle", "--budget", "8m")
+		c := exampletest.Await(t, store, "uploads", func(queue.QueueStatus) bool { return true }).Counters
+		if c.Claimed != want || c.Completed != want {
+			t.Fatalf("counters = %+v, want %d claimed and completed", c, want)
+		}
+	}
+}
+
 func TestKillDuringUpload(t *testing.T) {
 	urls, killed := make(chan string, 100), make(chan struct{})
 	store := setUp(t, []string{"a"}, func(_ http.ResponseWriter, r *http.Request) {

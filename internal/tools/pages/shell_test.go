@@ -70,6 +70,7 @@ func TestShellBlocks(t *testing.T) {
 			})
 		}
 	}
+	t.Run("an offline wake starts no command", func(t *testing.T) { testTermuxRecipe(t, bin) })
 	t.Run("bad blocks are caught", func(t *testing.T) {
 		for _, code := range []string{"holdfast enqueue q not-json\ntrue", "echo 48 # prints 49\ntrue"} {
 			if runScript(t, bin, pageWith("sh test", code)) == nil {
