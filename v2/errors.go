@@ -18,6 +18,11 @@ var (
 	// file. See RecreateLock.
 	ErrLockMissing = disk.ErrLockMissing
 
+	// ErrDirMissing is returned when the store lacks a directory whose contents no
+	// record needs, as after a copy that skips empty directories. Open returns it
+	// for objects/, and a claim or Verify for holders/. See RecoverDir.
+	ErrDirMissing = disk.ErrDirMissing
+
 	// ErrFilesystem is returned for a network filesystem, and for one without
 	// flock or directory fsync.
 	ErrFilesystem = disk.ErrFilesystem

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"time"
 
@@ -31,6 +32,9 @@ func (s operations) Health(ctx context.Context, o queue.HealthOptions) (queue.He
 	}
 	if check.view != nil { // otherwise the report says why the store is unreadable
 		check.addDamage(report)
+		if err := report.AddError(ctx, check.addHolders(report)); err != nil {
+			return queue.Health{}, err
+		}
 		if err := report.AddError(ctx, check.addLock(ctx, report)); err != nil {
 			return queue.Health{}, err
 		}
@@ -107,6 +111,19 @@ func (c *healthCheck) addDamage(report *core.Report) {
 			Remedy: "put that file back from a copy of the store; or stop all programs and move what is intact into a new store with holdfast salvage",
 		})
 	}
+}
+
+// addHolders adds a finding if claims fail because holders/ is missing.
+func (c *healthCheck) addHolders(report *core.Report) error {
+	if _, err := c.handles.Namespace.Lstat(disk.HoldersDir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	report.Add(queue.Finding{
+		Code: queue.FindingNeedsRecovery, Severity: queue.Outage,
+		Detail: "claims fail because the directory " + disk.HoldersDir + "/ is missing; no message is lost",
+		Remedy: "run holdfast recover",
+	})
+	return nil
 }
 
 // addLock adds the findings about the transfer lock.

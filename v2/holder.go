@@ -55,6 +55,9 @@ func (s *Store) holder(p *disk.Handles) (disk.Token, error) {
 	for disk.IsFull(err) && disk.ReleaseReserve(p, 1) {
 		h, err = s.opts.seam.Holders.Create(key, p, s.rand)
 	}
+	if errors.Is(err, ErrDirMissing) {
+		return disk.Token{}, err
+	}
 	if err != nil {
 		return disk.Token{}, disk.AsFull(fmt.Errorf("creating this process's file in %s/: %w", disk.HoldersDir, err))
 	}

@@ -215,7 +215,7 @@ func TestHolderRefusals(t *testing.T) {
 		}
 	}
 	d.Remove(b.at())
-	if f, err := filestore.Of(b.process(t)).Holder(t.Context()); f != nil || !errors.Is(err, queue.ErrCorrupt) {
+	if f, err := filestore.Of(b.process(t)).Holder(t.Context()); f != nil || !errors.Is(err, holdfast.ErrDirMissing) {
 		t.Errorf("without holders/: %v, %v", f, err)
 	}
 }
@@ -228,7 +228,7 @@ func TestHoldersDirectory(t *testing.T) {
 		names   string
 		fault   string // expected from Verify
 	}{
-		{"missing", func(d *simfs.Disk, at string) {}, queue.ErrCorrupt, "holders: missing", "holders is missing"},
+		{"missing", func(d *simfs.Disk, at string) {}, holdfast.ErrDirMissing, "holders/ is missing", "holders is missing"},
 		{"a symlink", func(d *simfs.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, queue.ErrUnsafe, "holders", ""},
 		{"a file", func(d *simfs.Disk, at string) { d.WriteRaw(at, nil) }, queue.ErrUnsafe, "holders", ""},
 		{"not readable", func(d *simfs.Disk, at string) { d.MkdirAll(at); d.Chmod(at, 0) }, fs.ErrPermission, "holders", ""},

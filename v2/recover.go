@@ -28,6 +28,8 @@ type Recovery = struct {
 	Owner        *Owner // whose unfinished work was found; nil: there was none
 	Revision     uint64 // the store's revision afterwards
 	TempsRemoved int    // leftover temporary files that were removed
+
+	Recreated []string // names of the missing directories that were created again
 }
 
 // Recover clears a stale lock. It commits the state on disk again as a new
@@ -35,19 +37,60 @@ type Recovery = struct {
 // absent.
 //
 // On nil the new revision is durable. On an error the lock stays stale, and
-// Recover may be called again. If the lock is not stale, it only removes
-// leftover temporary files.
+// Recover may be called again. Whether or not the lock is stale, it removes
+// leftover temporary files and durably creates a missing holders directory. For a
+// store that Open refuses with [ErrDirMissing], call [RecoverDir].
 func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 	var out Recovery
+	var recreated []string // by any run of apply
 	err := s.submit(ctx, &call{writes: true, recovers: true, apply: func(v *view) error {
 		if v.recovery != nil {
 			out = *v.recovery
-			return nil
+		} else {
+			out = Recovery{Revision: v.base.Revision, TempsRemoved: disk.RemoveTemps(v.handles)}
 		}
-		out = Recovery{Revision: v.base.Revision, TempsRemoved: disk.RemoveTemps(v.handles)}
-		return nil
+		made, err := disk.RecreateDir(v.handles, disk.HoldersDir)
+		if made {
+			recreated = []string{disk.HoldersDir}
+		}
+		return err
 	}})
+	out.Recreated = recreated
 	return out, err
+}
+
+// RecoverDir opens the store in dir, calls [Store.Recover] and closes it. It also
+// cures [ErrDirMissing] where that prevents Open. If a record needs the contents of
+// a missing directory, it changes nothing and returns queue.ErrCorrupt.
+//
+// On nil the directories and the recovery are durable. After an error the call
+// may be repeated.
+func RecoverDir(ctx context.Context, dir string, o *Options) (Recovery, error) {
+	var made bool
+	s, err := Open(ctx, dir, o)
+	if errors.Is(err, ErrDirMissing) {
+		made, err = recreateObjects(dir, o)
+		if err != nil {
+			return Recovery{}, err
+		}
+		s, err = Open(ctx, dir, o)
+	}
+	if err != nil {
+		return Recovery{}, err
+	}
+	r, err := s.Recover(ctx)
+	if made {
+		r.Recreated = append(r.Recreated, disk.ObjectsDir)
+	}
+	return r, errors.Join(err, s.Close())
+}
+
+func recreateObjects(dir string, o *Options) (made bool, err error) {
+	s, err := newStore(dir, o, false)
+	if err != nil {
+		return false, err
+	}
+	return s.session.RecreateObjects(s.now())
 }
 
 // RecreateLock creates the lock file of a store for which Open returns

@@ -127,7 +127,7 @@ func (o *Options) fill() error {
 
 // Open opens an existing store. An empty dir is the current directory. It
 // creates and repairs nothing. Errors include queue.ErrNoStore, ErrInterruptedInit,
-// ErrLockMissing, queue.ErrUnsafe, ErrFilesystem,
+// ErrLockMissing, ErrDirMissing, queue.ErrUnsafe, ErrFilesystem,
 // queue.ErrVersion and queue.ErrCorrupt.
 //
 // A store that needs recovery opens too. Changes then return ErrStaleLock until

@@ -16,7 +16,8 @@ import (
 // Verify checks one revision of the store and changes nothing. It checks the
 // index, the counters, the checksum and JSON of every payload, and the types of
 // all other files. For damage it returns queue.ErrCorrupt and describes the
-// first fault; "holdfast verify" lists them all.
+// first fault; "holdfast verify" lists them all. If the only fault is a missing
+// directory, it returns ErrDirMissing.
 //
 // It holds the transfer lock only to take a snapshot and list the directories.
 // Commits then continue, but nothing is collected until Verify returns.
@@ -26,6 +27,9 @@ func (s *Store) Verify(ctx context.Context) error {
 		return err
 	}
 	first := r.Faults[0]
+	if len(r.Faults) == 1 && first.Code == "directory" {
+		return &disk.DirMissingError{Name: first.File}
+	}
 	return fmt.Errorf("%s: %s (fault 1 of %d): %w", first.File, first.Reason, len(r.Faults), queue.ErrCorrupt)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
@@ -112,6 +113,13 @@ func (r *Report) explainUnclaimed(ctx context.Context, s *Client) error {
 	return nil
 }
 
+// A RemedyError is an engine's error that has more exact advice than its sentinel
+// implies. Its text ends with "; " and that advice.
+type RemedyError interface {
+	error
+	Remedy() string
+}
+
 // AddError turns the error of a read into a finding. It returns only the errors
 // that are the caller's own: a bad argument, a closed handle or the end of ctx.
 func (r *Report) AddError(ctx context.Context, err error) error {
@@ -135,7 +143,11 @@ func (r *Report) AddError(ctx context.Context, err error) error {
 	case errors.Is(err, queue.ErrDenied), errors.Is(err, queue.ErrUnsafe):
 		remedy = "correct the permissions or settings that the error names"
 	}
-	r.Add(queue.Finding{Code: code, Severity: queue.Outage, Detail: err.Error(), Remedy: remedy})
+	if e, ok := errors.AsType[RemedyError](err); ok {
+		remedy = e.Remedy()
+	}
+	detail := strings.TrimSuffix(err.Error(), "; "+remedy)
+	r.Add(queue.Finding{Code: code, Severity: queue.Outage, Detail: detail, Remedy: remedy})
 	return nil
 }
 

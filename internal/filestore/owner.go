@@ -49,6 +49,8 @@ type Recovery = struct {
 	Owner        *Owner // whose unfinished work was found; nil: there was none
 	Revision     uint64 // the store's revision afterwards
 	TempsRemoved int    // leftover temporary files that were removed
+
+	Recreated []string // names of the missing directories that were created again
 }
 
 // RecoverySpaceError reports a recovery that did not fit on the disk.

@@ -42,7 +42,7 @@ type Report struct {
 
 // Fault describes one damaged or unexpected file, or one damaged payload.
 type Fault struct {
-	Code   string `json:"code"` // state, index, payload, file or lock
+	Code   string `json:"code"` // state, index, payload, file, directory or lock
 	File   string `json:"file"`
 	Queue  string `json:"queue,omitempty"`
 	ID     string `json:"id,omitempty"`

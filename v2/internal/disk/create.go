@@ -105,8 +105,8 @@ func AwaitComplete(ctx context.Context, fsys fsguard.FS, dir string, allowUnsafe
 
 // CheckComplete returns an error if a part of the store is missing. A namespace
 // without a state and without objects is an interrupted creation. Any other gap
-// is corruption, unless only the lock file is missing. The caller holds the
-// root's lock.
+// is corruption, unless only the lock file or an unused objects/ is missing. The
+// caller holds the root's lock.
 func CheckComplete(root fsguard.Dir, dir string) error {
 	space, err := OpenDir(root, NamespaceDir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -126,8 +126,14 @@ func CheckComplete(root fsguard.Dir, dir string) error {
 	if err != nil {
 		return err
 	}
+	var unused error // reported last, because its cure needs the lock file
 	for _, name := range []string{FormatFile, ObjectsDir, LockFile} {
 		switch _, err := space.Lstat(name); {
+		case errors.Is(err, fs.ErrNotExist) && name == ObjectsDir:
+			if err := checkNoObjectsNeeded(space); err != nil {
+				return err
+			}
+			unused = &DirMissingError{ObjectsDir}
 		case errors.Is(err, fs.ErrNotExist) && name == LockFile:
 			return fmt.Errorf("%s: %w", dir, ErrLockMissing)
 		case errors.Is(err, fs.ErrNotExist):
@@ -136,7 +142,7 @@ func CheckComplete(root fsguard.Dir, dir string) error {
 			return err
 		}
 	}
-	return nil
+	return unused
 }
 
 // checkUnused verifies that a namespace without a state holds only what

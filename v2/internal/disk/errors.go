@@ -18,6 +18,7 @@ import (
 var (
 	ErrInterruptedInit = needsOperator("the creation of this store was interrupted")
 	ErrLockMissing     = needsOperator("the store's lock file is missing; no message is lost")
+	ErrDirMissing      = needsOperator("a directory of the store is missing; no message is lost")
 	ErrFilesystem      = needsOperator("the filesystem is not supported")
 	ErrBusy            = errors.New("the store changes too fast to be read without its lock")
 	ErrStaleLock       = needsOperator("the store needs recovery after an interrupted commit")

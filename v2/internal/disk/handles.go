@@ -31,6 +31,29 @@ type Handles struct {
 // OpenHandles opens and validates a store's directories and fixed files. It
 // follows no symlink inside the store.
 func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Handles, error) {
+	p, err := openWithoutObjects(fsys, dir, allowUnsafe, readOnly)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.openObjects(); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (p *Handles) openObjects() (err error) {
+	p.Objects, err = OpenDir(p.Namespace, ObjectsDir)
+	if err != nil {
+		return err
+	}
+	p.accepted.objects, err = p.Objects.Info()
+	p.objectsID = p.accepted.objects.Identity
+	return err
+}
+
+// openWithoutObjects is like OpenHandles, but leaves Objects nil.
+func openWithoutObjects(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Handles, error) {
 	p := &Handles{}
 	done := false
 	defer func() {
@@ -62,14 +85,6 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 	if err != nil {
 		return nil, err
 	}
-	p.Objects, err = OpenDir(p.Namespace, ObjectsDir)
-	if err != nil {
-		return nil, err
-	}
-	p.accepted.objects, err = p.Objects.Info()
-	if err != nil {
-		return nil, err
-	}
 	p.accepted.format, err = p.Format.Info()
 	if err != nil {
 		return nil, err
@@ -80,7 +95,6 @@ func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Hand
 	}
 	p.RootID = p.accepted.root.Identity
 	p.NamespaceID = p.accepted.namespace.Identity
-	p.objectsID = p.accepted.objects.Identity
 	p.LockID = p.accepted.lock.Identity
 	done = true
 	return p, nil

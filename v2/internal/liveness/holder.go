@@ -124,7 +124,7 @@ func lockHolder(file fsguard.File) error {
 func openHolders(p *disk.Handles) (fsguard.Dir, error) {
 	d, err := disk.OpenDir(p.Namespace, disk.HoldersDir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, &disk.CorruptError{File: disk.HoldersDir, Offset: -1, Reason: "missing"}
+		return nil, &disk.DirMissingError{Name: disk.HoldersDir}
 	}
 	return d, err
 }

@@ -72,7 +72,7 @@ func CheckHolders(namespace fsguard.Dir, r *Report) error {
 	dir, err := namespace.OpenDir(disk.HoldersDir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		addFault(r, "file", disk.HoldersDir, "is missing, so a claim cannot record its process; create this directory again, with mode 0700")
+		addFault(r, "directory", disk.HoldersDir, "is missing, so a claim cannot record its process; holdfast recover creates it again")
 		return nil
 	case disk.IsAny(err, fsguard.ErrSymlink, fsguard.ErrNotPlain):
 		return nil // List has reported it

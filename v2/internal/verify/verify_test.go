@@ -169,7 +169,7 @@ func TestFaults(t *testing.T) {
 		},
 		"wrong file types": func(f *fixture) {
 			must(f, os.RemoveAll(f.at("holders")))
-			f.wantFaults("file holders")
+			f.wantFaults("directory holders")
 			f.write("holders", "")
 			must(f, os.Remove(f.at("reserve")), unix.Mkfifo(f.at("reserve"), 0o600))
 			f.wantFaults("file holders", "file reserve")

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,6 +20,8 @@ import (
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/index"
+	"example.com/holdfast/v2/internal/seam"
 	"example.com/holdfast/v2/internal/storetest"
 	"example.com/holdfast/v2/internal/storetest/scenario"
 )
@@ -41,7 +44,6 @@ func TestLostFiles(t *testing.T) {
 		{"objects", disk.ObjectsDir, map[string]string{"gone": stops}},
 		{"object", disk.ObjectsDir + "/" + good.object, map[string]string{"gone": damages}},
 		{"payload", disk.ObjectsDir + "/" + good.object + "/" + disk.PayloadFile, map[string]string{"gone": damages, "empty": damages, "half": damages, "zeros": damages}},
-		{"holders", disk.HoldersDir, map[string]string{"gone": stops}},
 		{"holder", disk.HoldersDir + "/" + good.holder, map[string]string{"gone": harmless, "empty": harmless}},
 	} {
 		for how, effects := range c.effects {
@@ -97,6 +99,65 @@ func TestLostFiles(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// RecoverDir creates a missing directory unless a record needs its contents.
+func TestMissingDirectories(t *testing.T) {
+	t.Parallel()
+	both := []string{disk.HoldersDir, disk.ObjectsDir}
+	paused := func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
+		storetest.Must(t, s.Pause(t.Context(), "post", queue.PauseOptions{}))
+	}
+	for _, c := range []struct {
+		name    string
+		setup   func(testing.TB, *simfs.Disk, *holdfast.Store)
+		index   index.Config
+		removed []string
+		want    error
+	}{
+		{"holders of leases", storetest.WithClaims, index.Config{}, both[:1], holdfast.ErrDirMissing},
+		{"unused objects", paused, index.Config{}, both[1:], holdfast.ErrDirMissing},
+		{"both", paused, index.Config{}, both, holdfast.ErrDirMissing},
+		{"objects with payloads", storetest.WithThree, index.Config{}, both, queue.ErrCorrupt},
+		{"objects with segments", paused, storetest.AlwaysFlush, both, queue.ErrCorrupt},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			ctx := t.Context()
+			d, s := storetest.SimStore(t, storetest.Options(seam.Options{Index: c.index, Clock: storetest.SimClock}))
+			c.setup(t, d, s)
+			want := storetest.MustDump(t, s)
+			mustDo(t, s.Close())
+			for _, name := range c.removed {
+				d.Remove(storetest.InSim(name))
+			}
+			verify := func() error {
+				s, err := holdfast.Open(ctx, simDir, storetest.SimOptions(d.Process()))
+				if err != nil {
+					return err
+				}
+				defer s.Close()
+				if got := storetest.MustDump(t, s); got != want {
+					t.Errorf("found\n%swant\n%s", got, want)
+				}
+				return s.Verify(ctx)
+			}
+			storetest.WantError(t, "Open and Verify", verify(), c.want, c.removed[len(c.removed)-1])
+
+			before := d.Tree()
+			r, err := holdfast.RecoverDir(ctx, simDir, storetest.SimOptions(d.Process()))
+			if c.want == queue.ErrCorrupt {
+				storetest.WantError(t, "RecoverDir", err, c.want, disk.ObjectsDir)
+				if d.Tree() != before {
+					t.Error("RecoverDir has changed a corrupt store")
+				}
+				return
+			}
+			if err != nil || !slices.Equal(r.Recreated, c.removed) || r.Owner != nil {
+				t.Fatalf("RecoverDir: %+v, %v", r, err)
+			}
+			mustDo(t, verify())
+		})
 	}
 }
 

@@ -23,6 +23,9 @@ func RecoverCommand(sess *session.Session) *cobra.Command {
 fsync failed. No accepted message is lost. It is safe to run at any time: it
 waits for a running writer, and does nothing if no recovery is needed.
 
+If the store was copied without its empty directories, they are created again.
+A missing directory that held messages is reported as damage.
+
 If the store's lock file was deleted, stop every program that uses the store and
 confirm that with --all-stopped. The lock file is then created again.`,
 		Example: `  holdfast recover
@@ -47,35 +50,48 @@ confirm that with --all-stopped. The lock file is then created again.`,
 }
 
 func recoverStore(ctx context.Context, sess *session.Session) error {
-	return sess.WithChange(ctx, func(s session.Store) error {
-		r, err := s.(session.FileStore).Recover(ctx)
-		if err != nil {
-			return err
-		}
-		if r.Owner != nil {
-			sess.RecordChange("recovered", "the store in "+sess.Dir)
-		}
-		printRecovery(sess, r)
-		return nil
+	var r holdfast.Recovery
+	err := sess.WithChange(ctx, func(s session.Store) (err error) {
+		r, err = s.(session.FileStore).Recover(ctx)
+		return err
 	})
+	if errors.Is(err, holdfast.ErrDirMissing) { // the store cannot be opened
+		r, err = holdfast.RecoverDir(ctx, sess.Dir, sess.Options())
+	}
+	if err != nil {
+		return err
+	}
+	if recovered(r) {
+		sess.RecordChange("recovered", "the store in "+sess.Dir)
+	}
+	printRecovery(sess, r)
+	return nil
 }
 
+func recovered(r holdfast.Recovery) bool { return r.Owner != nil || len(r.Recreated) > 0 }
+
 func printRecovery(sess *session.Session, r holdfast.Recovery) {
-	switch {
-	case sess.JSON:
+	if sess.JSON {
 		sess.PrintJSON(struct {
 			Recovered    bool            `json:"recovered"`
 			Owner        *holdfast.Owner `json:"owner"`
 			Revision     uint64          `json:"revision"`
 			TempsRemoved int             `json:"temps_removed"`
-		}{r.Owner != nil, r.Owner, r.Revision, r.TempsRemoved})
-	case r.Owner == nil:
+			Recreated    []string        `json:"recreated,omitempty"`
+		}{recovered(r), r.Owner, r.Revision, r.TempsRemoved, r.Recreated})
+		return
+	}
+	if !recovered(r) {
 		sess.Printf("nothing to recover\n")
-	default:
+	}
+	for _, name := range r.Recreated {
+		sess.Printf("recreated the missing directory %s/\n", name)
+	}
+	if r.Owner != nil {
 		sess.Printf("%s\n", display.Printable((&holdfast.StaleLockError{Owner: *r.Owner}).Reason()))
 		sess.Printf("recovered at revision %d\n", r.Revision)
 	}
-	if !sess.JSON && r.TempsRemoved > 0 {
+	if r.TempsRemoved > 0 {
 		sess.Printf("removed %s\n", display.Plural(int64(r.TempsRemoved), "temporary file"))
 	}
 }

@@ -54,6 +54,9 @@ prevented the check.`,
 				if slices.ContainsFunc(r.Faults, func(f filestore.Fault) bool { return f.Code == "payload" }) {
 					return clierr.With(err, clierr.Details{Advice: payloadAdvice})
 				}
+				if slices.ContainsFunc(r.Faults, func(f filestore.Fault) bool { return f.Code == "directory" }) {
+					return clierr.With(err, clierr.Details{Run: sess.Suggest("holdfast recover {store}")})
+				}
 				return err
 			}
 			return nil

@@ -95,6 +95,7 @@ var Kinds = []Kind{
 	{queue.ErrNoStore, "no_store", ExitOperator, "holdfast init {store}"}, // refined by Session.Report
 	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume {store}"},
 	{holdfast.ErrLockMissing, "lock_missing", ExitOperator, ""}, // see AdviceFor
+	{holdfast.ErrDirMissing, "directory_missing", ExitOperator, "holdfast recover {store}"},
 	{queue.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
 	{queue.ErrVersion, "version", ExitOperator, "holdfast version"},
 	{queue.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
@@ -188,6 +189,9 @@ func AdviceFor(k Kind, err error) string {
 	case holdfast.ErrLockMissing:
 		return "stop every program that uses the store, then run holdfast recover --all-stopped"
 	case queue.ErrUnavailable:
+		if e, ok := errors.AsType[core.RemedyError](err); ok {
+			return e.Remedy()
+		}
 		return "check the URL, and that the server and any required replicas are running"
 	}
 	return ""

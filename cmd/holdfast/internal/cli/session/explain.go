@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/server"
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -31,6 +32,9 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 	}
 	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
 		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) // the exact command follows
+	}
+	if e, ok := errors.AsType[core.RemedyError](err); ok && f.Advice == "" && !f.External {
+		text = strings.Replace(text, "; "+e.Remedy(), "", 1) // it follows as advice or as a command
 	}
 	if flow, ok := errors.AsType[*queue.FailedFlowError](err); ok {
 		root := flow.Root // its ID alone may select another message
