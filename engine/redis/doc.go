@@ -45,7 +45,8 @@
 // A store has three keys that always exist. They share a hash tag, so a store
 // lives on one Cluster shard. Every script first checks that all three are there
 // and that no record or index entry is missing; otherwise the call returns
-// queue.ErrReplaced or queue.ErrCorrupt.
+// queue.ErrReplaced or queue.ErrCorrupt. In a cluster it returns
+// queue.ErrUnavailable instead while a missing key may be on another shard.
 //
 // holdfast:{NAME}:records is a hash. lua/record.lua defines its MessagePack values.
 //

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"example.com/holdfast/engine/redis/internal/conn"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
@@ -17,14 +18,15 @@ const commitFormat = "%d.%s"
 // lostReply is the cause of an UncertainError. It keeps the operation so that
 // Resolve can decode the result.
 type lostReply struct {
-	error
+	*conn.Doubt
 	op *core.Op
 }
 
 // Resolve implements [queue.Store]. An UncertainError of this engine has no
 // Result at first; Resolve fills it in, so do not share u between goroutines.
-// If it returns false, the call can no longer take effect. Fifteen minutes after
-// the call it returns queue.ErrUnresolved.
+// If it returns false, the call can no longer take effect, and u.Err now wraps the
+// sentinel of its cause, such as queue.ErrUnavailable. Fifteen minutes after the
+// call it returns queue.ErrUnresolved.
 func (s operations) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
 	if u == nil {
 		return false, fmt.Errorf("no commit to resolve: %w", queue.ErrInvalid)
@@ -45,6 +47,7 @@ func (s operations) Resolve(ctx context.Context, u *queue.UncertainError) (commi
 		return false, err
 	}
 	if !committed {
+		revealCause(u)
 		return false, nil
 	}
 	results, payloads, err := splitReply(reply, nil)
@@ -52,6 +55,7 @@ func (s operations) Resolve(ctx context.Context, u *queue.UncertainError) (commi
 		return false, err
 	}
 	if int(position) >= len(results) { // the script stopped before this call
+		revealCause(u)
 		return false, nil
 	}
 	op := &core.Op{}
@@ -68,4 +72,12 @@ func (s operations) Resolve(ctx context.Context, u *queue.UncertainError) (commi
 		op.Uncertain(u)
 	}
 	return true, nil
+}
+
+// revealCause lets errors.Is see why a call failed, once it is certain that the
+// call changed nothing.
+func revealCause(u *queue.UncertainError) {
+	if lost, ok := errors.AsType[*lostReply](u.Err); ok {
+		u.Err = lost.Cause
+	}
 }

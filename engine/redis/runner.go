@@ -91,7 +91,7 @@ func (r *runner) newCall(random string) conn.Call {
 		micros := max(0, r.clock().UnixMicro())
 		clock = msgp.AppendInt64(msgp.AppendInt64(nil, micros/1000), micros%1000)
 	}
-	return conn.Call{Script: script(), Keys: r.keys, Args: []string{r.id, random, string(clock)}}
+	return conn.Call{Script: script(), Keys: r.keys, Permanent: len(r.keys), Args: []string{r.id, random, string(clock)}}
 }
 
 // read runs a call that changes nothing. With confirm, it returns when the
@@ -158,7 +158,7 @@ func (r *runner) serve(batch []*request) (rest []*request) {
 	for i, req := range batch {
 		switch {
 		case uncertain:
-			req.err = &queue.UncertainError{Commit: fmt.Sprintf(commitFormat, i, r.id+"."+u.Commit), Err: &lostReply{u.Err, req.op}}
+			req.err = &queue.UncertainError{Commit: fmt.Sprintf(commitFormat, i, r.id+"."+u.Commit), Err: &lostReply{u.Err.(*conn.Doubt), req.op}}
 		case err == nil && i < len(results):
 			var unreadable error
 			req.err, unreadable = finish(req.op, results[i], payloads)

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -42,6 +43,11 @@ type Options struct {
 	// TLS enables TLS and replaces the URL's TLS parameters. Nil: as in the URL.
 	TLS *tls.Config
 
+	// Logger receives one warning if the handle cannot subscribe to notifications,
+	// for example because its user has no channels. Its waiting calls then poll
+	// every second. Nil: slog.Default().
+	Logger *slog.Logger
+
 	// Now replaces the server's clock in this handle's calls, for tests. Nil: the
 	// server's clock, on which all clients agree.
 	Now func() time.Time
@@ -58,8 +64,8 @@ type Options struct {
 // only what the required replicas have, whereas Status reads the primary. A
 // message wakes about one WaitDue call among all handles.
 //
-// Resolve fills in the Result of an UncertainError, so do not share that between
-// goroutines. Fifteen minutes after the call it returns queue.ErrUnresolved.
+// Resolve fills in the Result or Err of an UncertainError, so do not share that
+// between goroutines. Fifteen minutes after the call it returns queue.ErrUnresolved.
 type Store struct {
 	queue.Store
 	r *runner
@@ -123,6 +129,7 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 		return nil, err
 	}
 	config.TLS = cmp.Or(o.TLS, config.TLS)
+	config.Logger = o.Logger
 	c, err := conn.Open(ctx, config)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,9 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/wire"
 	"example.com/holdfast/queue"
 )
 
@@ -439,6 +441,27 @@ func TestResolveFillsInResults(t *testing.T) {
 		t.Fatalf("got %v, %v, %+v; want the delivery of b", committed, err, claimed.Deliveries)
 	}
 	f.is(f.Ack(ctx, claimed.Deliveries[0].Receipt), nil)
+}
+
+// A change that an outage kept from the server is uncertain until it is resolved,
+// and then its cause is the outage. Commands, HTTP and workers report that cause.
+func TestResolveRevealsAnOutage(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t, startServer(t)), t.Context()
+	proxy := redistest.NewProxy(t, f.server.Addr)
+	s, err := Open(ctx, strings.NewReplacer(f.server.Addr, proxy.Addr, "timeout=2m", "timeout=2s").Replace(f.url), nil)
+	f.is(err, nil)
+	defer s.Close()
+	proxy.DelayRequest(make(chan struct{}))
+	proxy.Refuse(true)
+	_, err = s.Update(ctx, put("q", "a"))
+	if !errors.Is(err, queue.ErrUncertain) || errors.Is(err, queue.ErrUnavailable) {
+		t.Fatalf("got %v, want only ErrUncertain", err)
+	}
+	_, err = ops.Resolve(ctx, f.Store, err)
+	if code, status := wire.ErrorCode(err); code != "unavailable" || status != 503 {
+		t.Errorf("%v is %s with status %d, want unavailable with 503", err, code, status)
+	}
 }
 
 func TestInterruptedRemovalResumes(t *testing.T) {

@@ -84,7 +84,7 @@ func (c *Conn) Read(ctx context.Context, call Call) (reply valkey.ValkeyMessage,
 		if err != nil || !call.Confirm {
 			return err
 		}
-		return c.barrier(ctx, s)
+		return c.barrier(ctx, s, call)
 	})
 	return reply, err
 }

@@ -51,7 +51,7 @@ func transient(err error) bool {
 // is on two nodes until the migration ends.
 func stillPrimary(err error) bool {
 	switch code(err) {
-	case "LOADING", "BUSY", "ASK", "TRYAGAIN":
+	case "LOADING", "BUSY", "ASK", "TRYAGAIN", "INCOMPLETE":
 		return true
 	}
 	return false
@@ -59,6 +59,9 @@ func stillPrimary(err error) bool {
 
 // classify adds the sentinel of package queue to the last error of a call.
 func classify(err error) error {
+	if split, ok := errors.AsType[*splitError](err); ok {
+		return fmt.Errorf("%w: %w", queue.ErrUnavailable, split.migration)
+	}
 	switch {
 	case transient(err):
 		return fmt.Errorf("%w: %v", queue.ErrUnavailable, err)

@@ -3,7 +3,6 @@ package conn
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -93,6 +92,7 @@ func (l *listener) receive(pushed func(*listener, []string)) {
 	for {
 		kind, words, err := readValue(r, nil)
 		if err != nil {
+			l.end(err)
 			return
 		}
 		if kind == '>' {
@@ -110,6 +110,17 @@ func (l *listener) receive(pushed func(*listener, []string)) {
 	}
 }
 
+// A refusal is an error reply to a listener.
+type refusal string
+
+// Error omits the server's text, which can quote the arguments of AUTH.
+func (r refusal) Error() string { return "the server replied " + r.code() }
+
+func (r refusal) code() string {
+	word, _, _ := strings.Cut(string(r), " ")
+	return word
+}
+
 // readValue reads one RESP3 value. It returns its type, and appends the strings
 // and numbers in it to words. An error reply is an error.
 func readValue(r *bufio.Reader, words []string) (kind byte, _ []string, _ error) {
@@ -120,7 +131,7 @@ func readValue(r *bufio.Reader, words []string) (kind byte, _ []string, _ error)
 	kind, text := line[0], strings.TrimRight(line[1:], "\r\n")
 	switch kind {
 	case '-', '!':
-		return 0, nil, errors.New(text)
+		return 0, nil, refusal(text)
 	case '$', '=', '*', '>', '~', '%':
 	default:
 		return kind, append(words, text), nil

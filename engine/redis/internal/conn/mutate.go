@@ -3,7 +3,6 @@ package conn
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"time"
 
@@ -45,6 +44,12 @@ func (c *Conn) freeLane(op operation) {
 	c.idle = append(c.idle, op)
 }
 
+// A Doubt is the Err of an UncertainError from Mutate. It does not wrap its cause,
+// whose sentinel would promise that nothing changed.
+type Doubt struct{ Cause error }
+
+func (d *Doubt) Error() string { return d.Cause.Error() }
+
 // Mutate runs a script at most once and returns its reply when the configured
 // replicas have it. After a lost reply it resolves the attempt before it makes
 // another. If that fails too, it returns a *queue.UncertainError without results.
@@ -68,7 +73,7 @@ func (c *Conn) Mutate(ctx context.Context, call Call) (reply valkey.ValkeyMessag
 		// While a replica is missing, fail before changing anything. Otherwise
 		// workers would use up attempts on claims that they never receive.
 		if !s.replicated.Load() {
-			if err := c.barrier(ctx, s); err != nil {
+			if err := c.barrier(ctx, s, call); err != nil {
 				return err
 			}
 		}
@@ -82,9 +87,8 @@ func (c *Conn) Mutate(ctx context.Context, call Call) (reply valkey.ValkeyMessag
 		return c.confirm(context.Background(), s)
 	})
 	if err != nil && inDoubt {
-		// The lane is not reused, so its record stays for Resolve. The cause is
-		// not wrapped, because its sentinel would promise that nothing changed.
-		return valkey.ValkeyMessage{}, &queue.UncertainError{Commit: op.token(), Err: errors.New(err.Error())}
+		// The lane is not reused, so its record stays for Resolve.
+		return valkey.ValkeyMessage{}, &queue.UncertainError{Commit: op.token(), Err: &Doubt{err}}
 	}
 	c.freeLane(op)
 	return reply, err

@@ -5,7 +5,7 @@ do
   local channel, lane, expires, sequence, mode
 
   -- enter starts a run. It removes this file's keys and arguments from the end of
-  -- the two lists.
+  -- the two lists, and returns an error reply if the script must not start.
   enter = function(keys, args)
     local k, a = #keys, #args
 
@@ -18,6 +18,13 @@ do
     -- operation at a time, and its key holds the last number and reply.
     lane, mode, sequence, expires = keys[k - 1], args[a - 2], tonumber(args[a - 1]), args[a]
     keys[k], keys[k - 1], args[a], args[a - 1], args[a - 2] = nil, nil, nil, nil, nil
+
+    -- Keys that are missing here may be on another cluster node. See split.go.
+    local permanent, required = args[a - 4], args[a - 3]
+    args[a - 3], args[a - 4] = nil, nil
+    if required ~= '0' and redis.call('EXISTS', unpack(keys, 1, tonumber(permanent))) < tonumber(required) then
+      return redis.error_reply('INCOMPLETE keys of the store are missing')
+    end
 
     local time = redis.call('TIME')
     now = time[1] * 1000 + math.floor(time[2] / 1000)

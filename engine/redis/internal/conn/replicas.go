@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -61,15 +62,17 @@ func waitForFsync(ctx context.Context, s *session, replicas string) (int64, erro
 	return counts[1], nil
 }
 
-var touch = NewScript(`return redis.call('SET', KEYS[1], '', 'PX', 60000)`)
+var touch = NewScript(`return redis.call('SET', KEYS[#KEYS], '', 'PX', 60000)`)
 
 // barrier waits until the configured replicas have everything that the primary
 // has now. It has to write, because WAITAOF ignores later writes of other clients.
-func (c *Conn) barrier(ctx context.Context, s *session) error {
+// It is refused like the call that needs it if the store may be split.
+func (c *Conn) barrier(ctx context.Context, s *session, needs Call) error {
 	if c.config.Replicas <= 0 {
 		return nil
 	}
-	call := Call{Script: touch, Keys: []string{c.Key("barrier")}, AllowOOM: true}
+	keys := slices.Concat(needs.Keys[:needs.Permanent], []string{c.Key("barrier")})
+	call := Call{Script: touch, Keys: keys, Permanent: needs.Permanent, AllowOOM: true}
 	if _, err := c.eval(ctx, s, call, modeRun, operation{}); err != nil {
 		return err
 	}

@@ -64,8 +64,7 @@ func withPrelude(program string) string {
 	return prelude + "local main = (function() " + program + `
 end)()
 return function(keys, args)
-  enter(keys, args)
-  return main(keys, args)
+  return enter(keys, args) or main(keys, args)
 end`
 }
 
@@ -88,6 +87,10 @@ type Call struct {
 	Poll       bool // Mutate: the reply promises nothing unless the script wrote
 	Confirm    bool // Read: wait until the replicas have what was read
 
+	// Permanent is the number of leading Keys that exist as long as the store does.
+	// In a cluster, the script runs without one only if no other node can have it.
+	Permanent int
+
 	// Fallback, if set, returns a cheaper script that does the same for this call.
 	// It runs instead of Script when EVAL is needed.
 	Fallback func() *Script
@@ -99,6 +102,23 @@ type sender func(command, script string) (valkey.ValkeyMessage, error)
 // eval runs call once on s. It sends the call again only after a reply that says
 // that the script did not start, and then with the same operation ID.
 func (c *Conn) eval(ctx context.Context, s *session, call Call, m mode, op operation) (valkey.ValkeyMessage, error) {
+	if c.config.topology != cluster {
+		return c.evalIf(ctx, s, call, m, op, 0)
+	}
+	reply, err := c.evalIf(ctx, s, call, m, op, s.split.required(call))
+	if code(err) == "INCOMPLETE" {
+		present, splitErr := c.confirmLoss(ctx, s, call, err)
+		if splitErr != nil {
+			return reply, splitErr
+		}
+		reply, err = c.evalIf(ctx, s, call, m, op, present)
+	}
+	return reply, c.explainMigration(ctx, s, err)
+}
+
+// evalIf runs call if at least required of its permanent keys exist. Otherwise the
+// server replies INCOMPLETE.
+func (c *Conn) evalIf(ctx context.Context, s *session, call Call, m mode, op operation, required int) (valkey.ValkeyMessage, error) {
 	v := denyOOM
 	if m == modeRead {
 		v = readOnly
@@ -109,7 +129,8 @@ func (c *Conn) eval(ctx context.Context, s *session, call Call, m mode, op opera
 		command := slices.Concat(
 			[]string{name, script, strconv.Itoa(len(call.Keys) + 2)},
 			call.Keys, []string{c.Key("op:" + op.lane), c.Key(Events)},
-			call.Args, []string{string(m), strconv.FormatInt(op.sequence, 10), strconv.FormatInt(op.expires, 10)},
+			call.Args, []string{strconv.Itoa(call.Permanent), strconv.Itoa(required)},
+			[]string{string(m), strconv.FormatInt(op.sequence, 10), strconv.FormatInt(op.expires, 10)},
 		)
 		if m == modeRead {
 			reply, err = s.read(ctx, command...)

@@ -29,6 +29,8 @@ type session struct {
 	probing     atomic.Bool // a PING follows an abandoned exchange
 
 	evalUntil atomic.Pointer[time.Time] // functions are not tried before then
+
+	split splitState // used in a cluster
 }
 
 // dialStream returns a session without a client, and its connection.

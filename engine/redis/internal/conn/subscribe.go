@@ -3,6 +3,9 @@ package conn
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 )
@@ -68,29 +71,62 @@ func (c *Conn) topicOf(channel string) *topic {
 	return c.subs.topics[name[:strings.LastIndexByte(name, ' ')+1]]
 }
 
-// keepSubscribed runs until c is closed. It drops errors: the waiters' own checks
-// report them and find a new primary.
+// maxResubscribe is the longest pause between two attempts to subscribe.
+const maxResubscribe = 30 * time.Second
+
+// keepSubscribed runs until c is closed. While it fails, the waiters poll, and
+// their checks report an outage and find a new primary. A failure that lasts
+// although the primary answers them is logged, once.
 func (c *Conn) keepSubscribed() {
-	for {
+	var last *session
+	var warned bool
+	var pause time.Duration
+	for c.ctx.Err() == nil {
 		primary := c.current.Load()
-		if primary.ctx.Err() == nil {
-			ctx, cancel := context.WithCancel(c.ctx)
-			stop := context.AfterFunc(primary.ctx, cancel)
-			if l, err := listen(ctx, c.config, primary.addr, c.pushed); err == nil {
-				c.serve(l)
-			}
-			stop()
-			cancel()
+		if primary.ctx.Err() != nil {
+			c.unsubscribed()
+			sleep(c.ctx, maxBackoff)
+			continue
+		}
+		ctx, cancel := context.WithCancel(c.ctx)
+		stop := context.AfterFunc(primary.ctx, cancel)
+		var worked bool
+		l, err := listen(ctx, c.config, primary.addr, c.pushed)
+		if err == nil {
+			worked, err = c.serve(l)
 		}
 		c.unsubscribed()
-		if !sleep(c.ctx, maxBackoff) {
-			return
+
+		reply, _ := errors.AsType[refusal](err)
+		denied := reply.code() == "NOPERM"
+		switch {
+		case denied && !worked:
+			pause = maxResubscribe
+		case worked || primary != last:
+			pause = maxBackoff
+		default:
+			pause = min(2*pause, maxResubscribe)
 		}
+		last = primary
+		if (denied || pause == maxResubscribe) && !warned && ctx.Err() == nil {
+			warned = true
+			c.warnUnsubscribed(err)
+		}
+		sleep(ctx, pause) // a new session may have other permissions
+		stop()
+		cancel()
 	}
 }
 
-// serve changes the subscriptions of l as waiters come and go, until l fails.
-func (c *Conn) serve(l *listener) {
+func (c *Conn) warnUnsubscribed(err error) {
+	remedy := fmt.Sprintf("grant the user &%s +ssubscribe +sunsubscribe +spublish, and check that the server accepts one more connection", c.Key("*"))
+	cmp.Or(c.config.Logger, slog.Default()).Warn("redis: cannot subscribe to the store's channels; polling every second instead",
+		"store", c.config.String(), "error", err, "remedy", remedy)
+}
+
+// serve changes the subscriptions of l as waiters come and go, until l fails. It
+// returns the cause, and whether the server had accepted a request before.
+func (c *Conn) serve(l *listener) (worked bool, _ error) {
 	c.mu.Lock()
 	c.subs.listener = l
 	c.mu.Unlock()
@@ -101,12 +137,13 @@ func (c *Conn) serve(l *listener) {
 		var err error
 		if ping || len(r.subscribe)+len(r.unsubscribe) > 0 {
 			err = l.change(r.subscribe, r.unsubscribe)
+			worked = worked || err == nil
 		}
 		if len(r.handOver) > 0 {
 			c.active.Go(func() { c.subs.handOver(c.ctx, r.handOver) })
 		}
 		if err != nil {
-			return
+			return worked, err
 		}
 		c.subscribed(r.added)
 		var timer <-chan time.Time
@@ -120,7 +157,7 @@ func (c *Conn) serve(l *listener) {
 		case <-keepAlive.C:
 			ping = true
 		case <-l.ctx.Done():
-			return
+			return worked, context.Cause(l.ctx)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net"
 	"net/url"
@@ -40,6 +41,7 @@ type Config struct {
 	AcceptDataLoss bool          // do not check the persistence settings
 	Timeout        time.Duration // how long a call keeps trying; one exchange may take half of it
 	TLS            *tls.Config   // nil for plain TCP
+	Logger         *slog.Logger  // for faults that fail no call; nil: slog.Default()
 
 	topology           topology
 	addrs              []string

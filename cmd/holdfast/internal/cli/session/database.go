@@ -3,9 +3,11 @@
 package session
 
 import (
+	"log/slog"
 	"time"
 
 	"example.com/holdfast/cmd/holdfast/internal/sqlitedriver"
+	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/engine/storeurl"
 )
@@ -17,6 +19,16 @@ func databaseOptions(onBusy func(time.Duration) error) *storeurl.Options {
 		SQLite:       &sqlite.Options{BusyTimeout: -1, OnBusy: onBusy},
 		SQLiteDriver: sqlitedriver.Name,
 	}
+}
+
+// withLog makes the engines write their warnings to stderr, and returns o.
+func (sess *Session) withLog(o *storeurl.Options) *storeurl.Options {
+	var handler slog.Handler = slog.NewTextHandler(sess.Stderr, nil)
+	if sess.JSON {
+		handler = slog.NewJSONHandler(sess.Stderr, nil)
+	}
+	o.Redis = &redis.Options{Logger: slog.New(handler)}
+	return o
 }
 
 // readDatabaseOptions is like databaseOptions, for a command that only reads. It

@@ -12,3 +12,6 @@ import (
 func databaseOptions(func(time.Duration) error) *storeurl.Options { return &storeurl.Options{} }
 
 var readDatabaseOptions = databaseOptions
+
+// withLog returns o, because the file engine has no log.
+func (sess *Session) withLog(o *storeurl.Options) *storeurl.Options { return o }

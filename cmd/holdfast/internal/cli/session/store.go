@@ -59,7 +59,7 @@ func (sess *Session) WithSource(ctx context.Context, do func(s Store) error) err
 
 // StoreOptions returns the options for opening a store of any engine for writing.
 func (sess *Session) StoreOptions() *storeurl.Options {
-	o := databaseOptions(sess.noteBusy)
+	o := sess.withLog(databaseOptions(sess.noteBusy))
 	o.File = sess.Options()
 	return o
 }
@@ -77,7 +77,7 @@ func (sess *Session) with(ctx context.Context, openFile openFunc, o *holdfast.Op
 	if sess.IsFile() {
 		return Use(ctx, openFile, sess.Dir, o, func(s FileStore) error { return do(s) })
 	}
-	return Use(ctx, storeurl.Open, sess.URL.Raw(), database, do)
+	return Use(ctx, storeurl.Open, sess.URL.Raw(), sess.withLog(database), do)
 }
 
 // Use opens a store, calls do and closes the store.
