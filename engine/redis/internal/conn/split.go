@@ -54,7 +54,8 @@ func (m *migration) Error() string { return m.evidence + "; " + m.Remedy() }
 
 func (m *migration) Remedy() string {
 	return fmt.Sprintf(`unless the migration is still running, finish it with both nodes up: `+
-		`send "CLUSTER SETSLOT %[1]d IMPORTING %[2]s" to %[5]s and "CLUSTER SETSLOT %[1]d MIGRATING %[4]s" to %[3]s, `+
+		`send "CLUSTER SETSLOT %[1]d NODE %[2]s" and "CLUSTER SETSLOT %[1]d IMPORTING %[2]s" to %[5]s `+
+		`and "CLUSTER SETSLOT %[1]d MIGRATING %[4]s" to %[3]s, `+
 		`MIGRATE the keys that "CLUSTER GETKEYSINSLOT %[1]d 1000" lists on %[3]s until none is left, `+
 		`then send "CLUSTER SETSLOT %[1]d NODE %[4]s" to %[5]s and to %[3]s; `+
 		`only if %[5]s is lost for good, send "CLUSTER FORGET %[4]s" to every other node, assign its slots again, `+

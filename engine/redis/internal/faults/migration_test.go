@@ -102,16 +102,24 @@ func (m *migration) interrupt(from, to *redistest.Server, names ...string) {
 func (m *migration) failOver() (next *redistest.Server) {
 	old := m.Nodes[0]
 	for _, replica := range m.Others(old) {
-		redistest.Await(m.t, "replication", func() bool { return slices.Equal(m.keysOn(replica), m.keysOn(old)) })
+		redistest.Await(m.t, "replication", func() bool { return keyCount(replica) == keyCount(old) })
 	}
 	old.Kill()
 	next = m.Primary(m.t)
 	for _, s := range append([]*redistest.Server{next}, m.Voters...) {
 		redistest.Await(m.t, "the cluster", func() bool {
-			return regexp.MustCompile(m.id(next)+` \S+ \S*master`).MatchString(s.Must(m.t, "CLUSTER", "NODES").(string)) && clusterIs(m.t, s, "ok")
+			return regexp.MustCompile(m.id(next) + ` \S+ \S*master`).MatchString(s.Must(m.t, "CLUSTER", "NODES").(string))
 		})
 	}
+	// On Redis, a node that imports the slot still assigns it to the dead primary.
+	redistest.Await(m.t, "the new primary", func() bool { return clusterIs(m.t, next, "ok") })
 	return next
+}
+
+// keyCount includes the keys of slots that s does not serve, unlike DBSIZE.
+func keyCount(s *redistest.Server) string {
+	count, _, _ := strings.Cut(s.Info("db0"), ",")
+	return count
 }
 
 func clusterIs(t *testing.T, s *redistest.Server, state string) bool {
@@ -177,19 +185,21 @@ func second[T any](_ T, err error) error { return err }
 // finish follows the advice in an error for finishing the migration.
 func (m *migration) finish(text string) {
 	m.t.Helper()
-	step := regexp.MustCompile(`send "(.+?)" to (\S+) and "(.+?)" to (\S+), MIGRATE .* then send "(.+?)" to`).FindStringSubmatch(text)
+	step := regexp.MustCompile(`send "(.+?)" and "(.+?)" to (\S+) and "(.+?)" to (\S+), MIGRATE .* then send "(.+?)" to`).FindStringSubmatch(text)
 	at := func(addr string) *redistest.Server {
 		all := slices.Concat(m.Nodes, m.Voters)
 		return all[slices.IndexFunc(all, func(s *redistest.Server) bool { return s.Addr == addr })]
 	}
-	to, from := at(step[2]), at(step[4])
+	to, from := at(step[3]), at(step[5])
 	to.Must(m.t, strings.Fields(step[1])...)
-	from.Must(m.t, strings.Fields(step[3])...)
+	to.Must(m.t, strings.Fields(step[2])...)
+	from.Must(m.t, strings.Fields(step[4])...)
+	redistest.Await(m.t, "the target", func() bool { return clusterIs(m.t, to, "ok") })
 	for _, key := range m.keysOn(from) {
 		must(m.t, m.migrate(from, to, key))
 	}
-	to.Must(m.t, strings.Fields(step[5])...)
-	from.Must(m.t, strings.Fields(step[5])...)
+	to.Must(m.t, strings.Fields(step[6])...)
+	from.Must(m.t, strings.Fields(step[6])...)
 }
 
 // startWorker returns a function that waits until the worker, which must not have
@@ -251,11 +261,15 @@ func TestReplicatedMigrationLosesItsTarget(t *testing.T) {
 	m.interrupt(owner, m.Nodes[0], "records", "index", "payloads")
 	target := m.failOver()
 	m.setSlot(target, "STABLE")
-	m.wantRefused(owner, target)
+	text := m.wantRefused(owner, target)
 
-	// Now no node knows of the migration, and the store looks absent.
-	m.setSlot(owner, "STABLE")
-	m.finish(m.wantRefused(owner, target))
+	// If no node knows of the migration, the store looks absent. Redis 8.8 then
+	// hides the keys, as docs/guides/redis-maintenance.md warns.
+	if len(m.keysOn(target)) > 0 {
+		m.setSlot(owner, "STABLE")
+		text = m.wantRefused(owner, target)
+	}
+	m.finish(text)
 	await()
 }
 
