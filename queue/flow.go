@@ -18,7 +18,8 @@ package queue
 //
 // A failed root keeps its unique key until it is cancelled or purged. Until
 // then an enqueue with that key, or of a flow with the root's ID, returns a
-// *FailedFlowError, because the healthy children would run a second time.
+// *FailedFlowError, because the healthy children would run a second time. If
+// the root has [UniqueForever], Keep with its key returns the root instead.
 //
 // Cancelling a live or failed parent cancels its live descendants, also below a
 // failed child. If a parent fails or is removed in any other way, its children

@@ -3,6 +3,8 @@ package queue
 import (
 	"fmt"
 	"time"
+
+	"example.com/holdfast/internal/rules"
 )
 
 // A Message is the input to Enqueue.
@@ -49,18 +51,25 @@ type Message struct {
 	// key is held. Zero: Refuse.
 	IfExists IfExists
 
-	// Unique is any text that identifies the work within its queue. The message
-	// holds it while it is live and for UniqueFor after its ack. Failing,
-	// cancelling, clearing or replacing the message frees it at once, as does its
-	// expiry. Only the failed root of a [Flow] keeps it. Empty: none.
+	// Unique identifies the work within its queue. It may have any length and any
+	// bytes, because only a hash is stored. The message holds it while it is live
+	// and for UniqueFor after its ack. Cancelling, clearing, replacing or purging
+	// the message frees it at once, as does its expiry. So does a failure, except
+	// with [UniqueForever] and for the root of a [Flow]. Empty: none.
 	//
 	// Another enqueue with a held key returns ErrDuplicate or, with Keep, the
 	// holder. Replace replaces a holder that was never claimed, whatever its ID.
 	// To wait behind one that was, the new message takes the holder's ID. Replace
-	// returns ErrDuplicate if the holder has completed, or if it must take that ID
-	// while its own is live or unrelated work is pending under the holder's.
+	// returns ErrDuplicate if the holder has completed or failed, or if it must
+	// take that ID while its own is live or unrelated work is pending under the
+	// holder's.
+	//
+	// A message can hand its key to a follow-up: an enqueue that comes after its
+	// [AckChange] in an Update, and before the next one. With Refuse or Replace the
+	// follow-up becomes the holder, and only its own UniqueFor applies from then
+	// on. With Keep it is not added.
 	Unique    string
-	UniqueFor time.Duration // or [UniqueWhileLive]. Zero: 24 hours
+	UniqueFor time.Duration // or [UniqueWhileLive] or [UniqueForever]. Zero: 24 hours
 
 	// Priority is from 0 to 1000. Ready messages with a higher one are
 	// claimed first, whatever their group. It never changes the order within a
@@ -90,9 +99,16 @@ func (m Message) Err() error { return m.err }
 // UniqueWhileLive is the Message.UniqueFor of a key that the ack frees.
 const UniqueWhileLive time.Duration = -1
 
+// UniqueForever is the longest Message.UniqueFor, 100 years. Unlike a shorter
+// one, it also holds the key while the message is failed, so the work is not
+// enqueued again and the message can be reprocessed. A [FreeUniqueChange] frees
+// such a key early.
+const UniqueForever time.Duration = rules.MaxLease
+
 // IfExists selects how an enqueue handles an ID that is already live, or a
 // unique key that is held. Keep ignores a message whose cancellation has been
-// requested, so that success means that the work will run or has run.
+// requested, so that success means that the work will run or has run, unless
+// Enqueued.State is Failed.
 type IfExists int
 
 const (
@@ -130,6 +146,10 @@ type Enqueued struct {
 	Generation string // unique to this enqueue, even for an identical message
 	Revision   uint64 // a revision in which the message is durable
 	Kept       bool   // IfExists was Keep, and this describes the existing message
+
+	// State is that of a kept message, and empty for a new one. The holder of a
+	// unique key may be Completed or, with [UniqueForever], Failed.
+	State State
 }
 
 // NoDeadline is a lease length that never expires. The lease can still be
@@ -232,6 +252,11 @@ type ReleaseOptions struct {
 	// Unhandled records that the worker has no handler for the message's kind.
 	// Health reports that until the message is claimed again.
 	Unhandled bool
+
+	// Sleep says that the delay is a planned part of the job, as in worker.Sleep,
+	// and not a wait for an obstacle to go away. The message then does not make its
+	// [Periodic] skip ticks. It cannot be combined with Unhandled.
+	Sleep bool
 }
 
 // RetryOptions configures Retry.

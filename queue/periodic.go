@@ -34,7 +34,9 @@ type Periodic struct {
 
 	// KeepAll enqueues every tick. Without it, a tick is skipped while the
 	// message of the previous one is unclaimed or released, so a paused
-	// or unattended queue holds one message for the schedule.
+	// or unattended queue holds one message for the schedule. A message that
+	// sleeps (see ReleaseOptions.Sleep) causes no skip, even once it is due. It
+	// keeps its Key, though, so the next message with that key stays unclaimed.
 	KeepAll bool
 
 	// Message is the template, with a payload of at most 16 KiB. An

@@ -46,6 +46,14 @@ type (
 	// outcome. A Ref without a generation selects the one that ended last. It
 	// returns ErrNotFound for a message that is live, failed or not retained.
 	ForgetChange struct{ Ref Ref }
+	// FreeUniqueChange frees a unique key that a completed or failed message
+	// holds, so that the work can be enqueued again. Unique is the text of
+	// Message.Unique. The holder is not changed: a failed one stays failed, and can
+	// be reprocessed unless another message has taken the key.
+	//
+	// Errors: ErrNotFound if the key is free; ErrDuplicate if the holder is pending
+	// or processing, in which case only cancelling it frees the key.
+	FreeUniqueChange struct{ Queue, Unique string }
 	// AckChange is Consumer.Ack, with an optional result.
 	AckChange struct {
 		Receipt Receipt
@@ -119,6 +127,7 @@ func (c RunNowChange) change() Change     { return c }
 func (c ForgetChange) change() Change     { return c }
 func (c ClaimChange) change() Change      { return c }
 func (c LoadChange) change() Change       { return c }
+func (c FreeUniqueChange) change() Change { return c }
 func (c AckChange) change() Change        { return c }
 func (c ReleaseChange) change() Change    { return c }
 func (c RetryChange) change() Change      { return c }

@@ -74,6 +74,9 @@ func fillFeatures(s store) (past queue.Ref) {
 	}
 	must(s.Update(ctx, queue.ReprocessChange{Ref: queue.Ref{Queue: "steps", ID: "restarted"}, Options: queue.ReprocessOptions{FromStart: true}}))
 
+	add("files", queue.Message{ID: "rejected", Unique: "a.jpg", UniqueFor: queue.UniqueForever})
+	must(s.Fail(ctx, claimID(s, "files", "rejected"), queue.FailOptions{}))
+
 	flow("cancelled", "orphan") // Update leaves the cascade to a sweep
 	must(s.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "parents", ID: "cancelled"}}))
 	return past
@@ -106,7 +109,7 @@ func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
 	equal(len(must(to.List(ctx, "jobs", queue.ListOptions{State: queue.Finished})).Entries), 4)
 	equal(outcome("jobs", "twice"), "completed:2")
 	equal(outcome("jobs", "broken"), "failed:bounced")
-	for name, key := range map[string]string{"jobs": "https://done", "limited": "live"} {
+	for name, key := range map[string]string{"jobs": "https://done", "limited": "live", "files": "a.jpg"} {
 		wantError(t, errOf(to.Enqueue(ctx, name, queue.Message{Unique: key, Payload: one})), queue.ErrDuplicate)
 	}
 	equal(must(to.ListPeriodic(ctx, "clock")), must(from.ListPeriodic(ctx, "clock")))

@@ -209,6 +209,26 @@ func TestSalvageKeepsKeyOrderUniqueKeysAndReusedIDs(t *testing.T) {
 	wantState(t, to, "q", "second", queue.Blocked)
 }
 
+func TestSalvageLeavesAUniqueKeyToItsFailedHolder(t *testing.T) {
+	from := newFileStore(t)
+	file := queue.Message{Unique: "u", UniqueFor: queue.UniqueForever, IfExists: queue.Keep, Payload: []byte("1")}
+	for _, id := range []string{"freed", "holder"} {
+		file.ID = id
+		must(from.Enqueue(ctx, "q", file))
+		must(from.Fail(ctx, claimID(from, "q", id), queue.FailOptions{}))
+		if id == "freed" {
+			must(from.Update(ctx, queue.FreeUniqueChange{Queue: "q", Unique: "u"}))
+		}
+	}
+	to := creator(t, "file")()
+	salvageKeys(t, from, to, damagedKeys{})
+
+	file.ID = "again"
+	if e := must(to.Enqueue(ctx, "q", file)); e.ID != "holder" || e.State != queue.Failed {
+		t.Errorf("got %+v, want the failed holder", e)
+	}
+}
+
 // interrupting is a source that calls a function before each payload is read.
 type interrupting struct {
 	salvage.Source

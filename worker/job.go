@@ -45,7 +45,8 @@ var errLiteralJob = fmt.Errorf("the job is not from a worker; "+
 //
 // Calls accumulate, up to 10,000 changes: the results of a typed queue's Change
 // and Flow methods, and queue.CursorChange values. Each message of a flow counts
-// as one. The ack is applied first, so a follow-up may reuse the message's ID.
+// as one. The ack is applied first, so a follow-up may reuse the message's ID. It
+// may also take over its unique key, unless it has queue.Keep: then it is dropped.
 // The handler must not modify the payloads afterwards. A call while a [Step] is
 // running fails the message, because a later attempt may skip that step.
 //

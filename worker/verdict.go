@@ -166,7 +166,7 @@ func (v verdict) change(r queue.Receipt, delay time.Duration) queue.Change {
 		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Error: v.cause}}
 	case ActionSnooze, ActionRelease, ActionCancel, ActionUnhandled:
 		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{
-			Delay: delay, Error: v.cause, Snooze: v.snoozes, Unhandled: v.action == ActionUnhandled,
+			Delay: delay, Error: v.cause, Snooze: v.snoozes, Sleep: v.sleeps, Unhandled: v.action == ActionUnhandled,
 		}}
 	}
 	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"example.com/holdfast/examples/internal/exampletest"
 	"example.com/holdfast/internal/crashtest/testrun"
@@ -82,6 +83,24 @@ func TestOnlyPermanentErrorsFail(t *testing.T) {
 	exampletest.Check(t, os.Remove("deleted"))
 	if c := drain(t, store); c.Retried != 4 || c.Completed != 4 || c.Failed != 2 {
 		t.Errorf("counters = %+v, want 4 retried and completed, and 2 failed", c)
+	}
+}
+
+func TestEachVersionOfAFileIsQueuedOnce(t *testing.T) {
+	names := []string{"sent \u00e9", "rejected"}
+	store := setUp(t, names, func(w http.ResponseWriter, r *http.Request) {
+		if path.Base(r.URL.Path) == "rejected" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	})
+	drain(t, store)
+	scan := func() string { return exampletest.Run(t, "spool", "add", names[0], names[1]) }
+	if out := scan(); !strings.Contains(out, "(completed)") || !strings.Contains(out, "(failed)") {
+		t.Errorf("want both files kept, got:\n%s", out)
+	}
+	exampletest.Check(t, os.Chtimes(names[0], time.Time{}, time.Unix(1e9, 0)))
+	if out := scan(); strings.Count(out, "enqueued") != 1 {
+		t.Errorf("want only the changed file queued, got:\n%s", out)
 	}
 }
 

@@ -190,8 +190,8 @@ func (q *queueTx) checkNote(name string, note Note) error {
 		}
 	case UniqueNote:
 		m := q.findStored(n.ID, n.Generation)
-		if !m.needsUnique(strings.TrimPrefix(name, uniquePrefix)) || m.State == queue.Failed && !m.meta().isRoot() {
-			return inconsistent("%s/%s holds a unique key, but no live message or failed flow has that key", q.name, n.ID)
+		if !m.needsUnique(strings.TrimPrefix(name, uniquePrefix)) || m.State == queue.Failed && !m.meta().KeepsUniqueIfFailed() {
+			return inconsistent("%s/%s holds a unique key, but is not a stored message that keeps it", q.name, n.ID)
 		}
 	}
 	return nil

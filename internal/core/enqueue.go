@@ -10,20 +10,20 @@ import (
 // enqueue adds a prepared message. flow holds its place in a flow, if it has one.
 func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued, error) {
 	q := tx.writable(name)
-	result := func(id, generation string, kept bool) (queue.Enqueued, error) {
-		return queue.Enqueued{Queue: name, ID: id, Generation: generation, Revision: tx.Revision(), Kept: kept}, nil
-	}
 	if flow.Parent.ID == "" { // see expireBeforeFlow
 		q.expireBefore(in)
 	}
 	q.cancelDoomed(in)
 	pending := q.Counts.pending()
 	if owner, held := q.uniqueOwner(in.Unique); held {
-		err := q.checkFailedRoot(owner.ID, owner.Generation)
+		failed, _ := q.findFailed(owner.ID, owner.Generation)
+		var err error
 		switch {
-		case err != nil:
-		case in.IfExists == queue.Keep:
-			return result(owner.ID, owner.Generation, true)
+		case in.IfExists == queue.Keep && (failed == nil || failed.meta().uniqueForever()):
+			return q.kept(owner.ID, owner.Generation), nil
+		case failed != nil:
+			err = cmp.Or(q.checkFailedRoot(owner.ID, owner.Generation), uniqueFailed(name, owner.ID))
+		case owner.Generation == tx.acked: // it hands the key to its follow-up
 		case owner.Expires != 0:
 			err = uniqueCompleted(name, owner.ID, owner.Expires)
 		case in.IfExists == queue.Refuse:
@@ -45,7 +45,7 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 	switch {
 	case newest == nil:
 	case in.IfExists == queue.Keep && !newest.meta().Cancelled:
-		return result(in.ID, newest.Generation, true)
+		return q.kept(in.ID, newest.Generation), nil
 	case in.IfExists == queue.Refuse && s.front().leased():
 		return queue.Enqueued{}, duplicate(name, in.ID, "processing")
 	case in.IfExists == queue.Refuse:
@@ -71,7 +71,17 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 	tx.setNotAfter(m, in)
 	q.putSlot(in.ID, s, Slot{m, s.Claimed})
 	q.takeUnique(in.ID, m)
-	return result(in.ID, m.Generation, false)
+	return queue.Enqueued{Queue: name, ID: in.ID, Generation: m.Generation, Revision: tx.Revision()}, nil
+}
+
+// kept returns the result of an enqueue that adds nothing because of a live
+// generation or the owner of a unique key.
+func (q *queueTx) kept(id, generation string) queue.Enqueued {
+	state := queue.Completed
+	if m := q.findStored(id, generation); m != nil {
+		state = q.tx.stateOf(m)
+	}
+	return queue.Enqueued{Queue: q.name, ID: id, Generation: generation, Revision: q.tx.Revision(), Kept: true, State: state}
 }
 
 // newMessage returns a new generation at the end of the queue.

@@ -25,7 +25,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 		Queue: name, ID: id, Generation: m.Generation, State: tx.stateOf(m), Seq: m.Seq,
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), NotBefore: optionalTime(m.NotBefore), Key: m.Key,
 		Attempts: m.Attempts, Uncounted: m.Uncounted, Expiries: m.Expiries, Error: m.LastError,
-		PayloadBytes: m.Payload.Size, Location: m.Payload.Object, Returned: queue.ReturnReason(m.Returned),
+		PayloadBytes: m.Payload.Size, Location: m.Payload.Object, Returned: m.returnReason(),
 	}
 	x := m.meta()
 	e.NotAfter = optionalTime(x.NotAfter)

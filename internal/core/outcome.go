@@ -31,7 +31,9 @@ func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64, n Outco
 	switch {
 	case n.State == queue.Completed:
 		q.startUniqueWindow(id, m)
-	case n.State != queue.Failed || !m.meta().isRoot(): // repeating a failed flow would repeat its children
+	case n.State == queue.Failed && m.meta().KeepsUniqueIfFailed() && !q.slot(id).Claimed.needsUnique(m.meta().Unique):
+		// It stays the owner, unless an older generation with the key is still live.
+	default:
 		q.releaseUnique(id, m)
 	}
 	if kept && (n.State == queue.Completed || n.State == queue.Cancelled && m.leased()) {

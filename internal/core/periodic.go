@@ -250,7 +250,7 @@ func (q *queueTx) tick(t Tick) {
 // latest.
 func (q *queueTx) enqueuePeriodic(p Periodic, id string) (Periodic, queue.Enqueued) {
 	if !p.KeepAll && q.lastTickWaits(p) {
-		return p, queue.Enqueued{Queue: q.name, ID: p.LastID, Generation: p.LastGeneration, Revision: q.tx.Revision(), Kept: true}
+		return p, q.kept(p.LastID, p.LastGeneration)
 	}
 	m := p.message()
 	m.ID = cmp.Or(m.ID, id)
@@ -265,7 +265,8 @@ func (q *queueTx) enqueuePeriodic(p Periodic, id string) (Periodic, queue.Enqueu
 }
 
 // lastTickWaits reports whether the message of the last tick is unclaimed,
-// released or snoozed. One that is being retried does not hold up the schedule.
+// released or snoozed. One that sleeps or is being retried does not hold up the
+// schedule.
 func (q *queueTx) lastTickWaits(p Periodic) bool {
 	if p.LastID == "" {
 		return false

@@ -163,8 +163,18 @@ const (
 	retried     = "retried"
 	released    = "released"
 	unhandled   = "unhandled" // released by a worker that has no handler for its kind
+	slept       = "slept"     // released with ReleaseOptions.Sleep
 	reprocessed = "reprocessed"
 )
+
+// returnReason returns m.Returned as callers see it. Only ticks tell a sleep from
+// another release.
+func (m *Message) returnReason() queue.ReturnReason {
+	if m.Returned == slept {
+		return queue.ReturnReleased
+	}
+	return queue.ReturnReason(m.Returned)
+}
 
 func (m *Message) leased() bool { return m.Lease != nil && m.Returned == "" }
 

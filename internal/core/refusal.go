@@ -30,6 +30,9 @@ func Refusals() map[string]any {
 		"batchRefused":      batchRefused,
 		"uniqueHeld":        uniqueHeld,
 		"uniqueCompleted":   uniqueCompleted,
+		"uniqueFailed":      uniqueFailed,
+		"uniqueLive":        uniqueLive,
+		"uniqueFree":        uniqueFree,
 		"childrenLive":      childrenLive,
 		"childrenFailed":    childrenFailed,
 		"childLost":         childLost,
@@ -58,6 +61,18 @@ func uniqueHeld(name, id string) error {
 
 func uniqueCompleted(name, id string, until int64) error {
 	return fmt.Errorf("%s/%s has completed with that unique key, and keeps it until %s: %w", name, id, timeText(until), queue.ErrDuplicate)
+}
+
+func uniqueFailed(name, id string) error {
+	return fmt.Errorf("%s/%s has failed and keeps that unique key; reprocess or purge it, or free the key: %w", name, id, queue.ErrDuplicate)
+}
+
+func uniqueLive(name, id string) error {
+	return fmt.Errorf("%s/%s is pending or processing with that unique key; cancel it, or wait until it has ended: %w", name, id, queue.ErrDuplicate)
+}
+
+func uniqueFree(name string) error {
+	return fmt.Errorf("queue %s: %w holds that unique key", name, queue.ErrNotFound)
 }
 
 func childrenLive(name, id string, n int) error {

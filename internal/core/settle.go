@@ -35,7 +35,7 @@ func (tx *Tx) checkReceipt(r queue.Receipt, s Slot) error {
 	case m.Attempts != r.Attempt:
 		return stale(r, m.Attempts, "claimed again")
 	case m.Lease == nil:
-		return stale(r, m.Attempts, m.Returned)
+		return stale(r, m.Attempts, string(m.returnReason()))
 	case r.Nonce != "": // this state machine issues none
 		return stale(r, m.Attempts, "claimed again")
 	}
@@ -48,6 +48,7 @@ func (tx *Tx) ack(r queue.Receipt, result []byte) error {
 		return err
 	}
 	q.finish(r.ID, s, s.Claimed, &q.Counters.Completed, OutcomeNote{State: queue.Completed, Result: string(result)})
+	tx.acked = r.Generation
 	return nil
 }
 
@@ -82,6 +83,9 @@ func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
 	m.Lease = nil
 	if o.Unhandled {
 		m.Returned = unhandled
+	}
+	if o.Sleep {
+		m.Returned = slept
 	}
 	q.tx.trackUnhandled(&m)
 	q.tx.setDelay(&m, o.Delay)

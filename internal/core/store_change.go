@@ -47,6 +47,13 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		err = validate.Ref(c.Ref)
 	case queue.ForgetChange:
 		err = validate.Ref(c.Ref)
+	case queue.FreeUniqueChange:
+		if c.Unique == "" {
+			err = invalidField("Unique", "must not be empty")
+		}
+		c.Unique = digest(c.Unique)
+		change = c
+		err = cmp.Or(rules.CheckQueue(c.Queue), err)
 	case queue.RunNowChange:
 		kind = Grow
 		err = validate.Ref(c.Ref)
@@ -189,6 +196,8 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 		out.Cancelling, err = tx.cancel(c.Ref)
 	case queue.ForgetChange:
 		err = tx.forget(c.Ref)
+	case queue.FreeUniqueChange:
+		err = tx.freeUnique(c.Queue, c.Unique)
 	case queue.RunNowChange:
 		err = tx.runNow(c.Ref)
 	case queue.ClaimChange:

@@ -89,6 +89,8 @@ type Tx struct {
 	lateChecked bool // expireFirst has done its work
 	moreLate    bool // that may have left late messages
 	uncapped    bool // its enqueues are exempt from MaxPending
+
+	acked string // the generation that the operation has acked last
 }
 
 // undoEntry records what one write replaced.
@@ -146,6 +148,7 @@ func (tx *Tx) update(f func(*Tx) error, buffer bool) error {
 	tx.lateChecked = false
 	tx.moreLate = false
 	tx.uncapped = false
+	tx.acked = ""
 	if err := catchAbort(func() error { return f(tx) }); err != nil {
 		tx.rollback(mark)
 		return err

@@ -7,9 +7,16 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A UniqueNote does not expire while the key's owner is a live message or the
-// failed root of a flow. If a Replace waits behind a claimed generation, both
-// have the key and the newer one owns it.
+// A UniqueNote does not expire while the key's owner is a live or failed message.
+// If a Replace waits behind a claimed generation, both have the key and the newer
+// one owns it.
+
+func (x *Meta) uniqueForever() bool { return x.UniqueFor == queue.UniqueForever.Milliseconds() }
+
+// KeepsUniqueIfFailed reports whether a failure leaves the message its unique
+// key. The root of a flow keeps it because repeating the flow would repeat its
+// children.
+func (x *Meta) KeepsUniqueIfFailed() bool { return x.uniqueForever() || x.isRoot() }
 
 // digest returns the stored form of a unique key, which may be any text.
 func digest(key string) string {
@@ -83,4 +90,18 @@ func (q *queueTx) replaceOwner(owner UniqueNote, in queue.Message) (id string, e
 		return "", uniqueHeld(q.name, owner.ID)
 	}
 	return owner.ID, nil
+}
+
+// freeUnique frees a key whose owner has ended. A live one needs its key.
+func (tx *Tx) freeUnique(name, digest string) error {
+	q := tx.writable(name)
+	owner, held := q.uniqueOwner(digest)
+	if !held {
+		return uniqueFree(name)
+	}
+	if q.slot(owner.ID).selected(owner.Generation) != nil {
+		return uniqueLive(name, owner.ID)
+	}
+	q.deleteNote(uniqueName(digest))
+	return nil
 }

@@ -21,6 +21,10 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		c := queue.ForgetChange{Ref: p.ref()}
 		return c, "Update", []any{c}
 	}
+	if p.extended && p.IntN(30) == 0 {
+		c := queue.FreeUniqueChange{Queue: name, Unique: p.unique()}
+		return c, "Update", []any{c}
+	}
 	switch kind := p.IntN(36); {
 	case kind >= 33 && p.extended:
 		f := p.flow(0)
@@ -54,7 +58,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		c := queue.AckChange{Receipt: r, Result: p.value()}
 		return c, "Update", []any{c}
 	case kind < 18:
-		o := queue.ReleaseOptions{Delay: p.delay(), Error: p.text(), Snooze: p.flip(), Unhandled: p.IntN(3) == 0}
+		o := queue.ReleaseOptions{Delay: p.delay(), Error: p.text(), Snooze: p.flip(), Unhandled: p.IntN(3) == 0, Sleep: p.IntN(3) == 0}
 		return queue.ReleaseChange{Receipt: r, Options: o}, "Release", []any{r, o}
 	case kind < 21:
 		o := queue.RetryOptions{Delay: p.delay(), FirstDelay: p.delay(), MaxFailures: p.Uint64N(3), Error: p.text()}
@@ -85,7 +89,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 	case kind < 29:
 		c := queue.PurgeChange{Ref: p.failedRef()}
 		if p.IntN(3) == 0 {
-			return c, "Purge", []any{p.ref()}
+			return c, "Purge", []any{c.Ref}
 		}
 		return c, "Update", []any{c}
 	}
@@ -123,8 +127,8 @@ func (p *program) message() queue.Message {
 	m := p.template()
 	m.IfExists = queue.IfExists(p.IntN(3))
 	if p.extended && p.IntN(3) == 0 {
-		m.Unique = pick(p, "42:17", "a", "é \n")
-		m.UniqueFor = pick(p, 0, 1, time.Minute, time.Minute, 2*time.Minute, queue.UniqueWhileLive)
+		m.Unique = p.unique()
+		m.UniqueFor = pick(p, 0, 1, time.Minute, time.Minute, 2*time.Minute, queue.UniqueWhileLive, queue.UniqueForever, queue.UniqueForever)
 	}
 	if p.extended && p.IntN(8) == 0 {
 		m.NotAfter = pick(p, time.UnixMilli(1), p.clock.Now().Add(p.delay()))
@@ -243,6 +247,7 @@ func (p *program) id() string {
 
 func (p *program) key() string       { return pick(p, "", "", "", "k", "k", "k 1", "k0", "L", "é") }
 func (p *program) group() string     { return pick(p, "", "", "g", "g", "g 1", " ", "é") }
+func (p *program) unique() string    { return pick(p, "42:17", "a", "é \n") }
 func (p *program) text() string      { return pick(p, "", "007", `"é" 100%`) }
 func (p *program) queue() string     { return pick(p, queues[0], queues[0], queues[1]) }
 func (p *program) namespace() string { return pick(p, "", "", namespaces[1]) }

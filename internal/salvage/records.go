@@ -243,17 +243,17 @@ func (b *builder) writeOutcomes() {
 }
 
 // writeUniqueKeys gives each key to the newest live message that has it, or else to
-// a failed root of a flow.
+// a failed message that kept it.
 func (b *builder) writeUniqueKeys() {
 	for m := range b.surviving {
 		if m.Meta.Unique == "" {
 			continue
 		}
 		key := core.UniqueKey(m.queue, m.Meta.Unique)
-		root := m.Meta.Children > 0 && m.Meta.Parent.ID == ""
-		freed := b.proven[key] == nil && !b.isUnknown(key)
+		owner, _ := b.proven[key].(core.UniqueNote)
+		mayOwn := owner.Generation == m.Generation || b.isUnknown(key)
 		// A slot yields its newer generation last.
-		if m.State.Live() || m.State == queue.Failed && root && !freed && b.notes[key] == nil {
+		if m.State.Live() || m.State == queue.Failed && m.Meta.KeepsUniqueIfFailed() && mayOwn && b.notes[key] == nil {
 			b.notes[key] = core.UniqueNote{ID: m.id, Generation: m.Generation}
 		}
 	}

@@ -190,8 +190,12 @@ func RetryOptions(o queue.RetryOptions) (queue.RetryOptions, error) {
 	return o, nil
 }
 
-// ReleaseOptions truncates Error. It returns ErrInvalid if Delay is out of range.
+// ReleaseOptions truncates Error. It returns ErrInvalid if Delay is out of range,
+// or if both Sleep and Unhandled are set.
 func ReleaseOptions(o queue.ReleaseOptions) (queue.ReleaseOptions, error) {
+	if o.Sleep && o.Unhandled {
+		return o, fmt.Errorf("a release is either a sleep or unhandled, not both: %w", queue.ErrInvalid)
+	}
 	o.Error = rules.CutError(o.Error)
 	return o, checkDelay(o.Delay)
 }

@@ -32,6 +32,8 @@ type Message struct {
 	IfExists    string     `json:"if_exists" enum:"IfExists" doc:"what to do when the ID is live or the unique key is held: refuse (the default), keep or replace"`
 	Unique      string     `json:"unique" doc:"any text that identifies the work; held while the message is live and for unique_for_ms after its ack"`
 	UniqueForMS *int64     `json:"unique_for_ms" doc:"0 frees the key at the ack; default: 24 hours"`
+
+	UniqueForever bool `json:"unique_forever" doc:"instead of unique_for_ms: hold the key for 100 years after the ack, and also while the message is failed"`
 }
 
 // Value converts m. The store validates the result.
@@ -52,6 +54,15 @@ func (m Message) Value() (queue.Message, error) {
 	}
 	if m.NotAfter != nil {
 		out.NotAfter = *m.NotAfter
+	}
+	if m.UniqueForever {
+		if m.Unique == "" {
+			return out, Error("unique_forever requires unique")
+		}
+		if m.UniqueForMS != nil {
+			return out, Error("give unique_for_ms or unique_forever, not both")
+		}
+		out.UniqueFor = queue.UniqueForever
 	}
 	if m.UniqueForMS != nil {
 		if err := SetDuration(&out.UniqueFor, "unique_for_ms", *m.UniqueForMS); err != nil {
@@ -121,7 +132,7 @@ type Periodic struct {
 	Zone       string     `json:"zone,omitempty" doc:"IANA time zone; required with cron"`
 	EveryMS    int64      `json:"every_ms,omitempty" doc:"instead of cron: the interval, at least 1,000"`
 	SkipMissed bool       `json:"skip_missed" doc:"drop missed ticks instead of running once for all of them"`
-	KeepAll    bool       `json:"keep_all" doc:"enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released"`
+	KeepAll    bool       `json:"keep_all" doc:"enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released, other than for a sleep"`
 	Message    Template   `json:"message" required:"true" doc:"the payload is limited to 16 KiB. If id is set, ticks are skipped while the previous message is live"`
 	Next       *time.Time `json:"next" doc:"the next tick; ignored in a request"`
 	Skipped    uint64     `json:"skipped" doc:"the ticks skipped because of the previous message; ignored in a request"`

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { Ref, Schemas } from "./api.js";
 import { type Connection, dayMs, pause, pollGapMs, repeat, requestTimeoutMs } from "./connection.js";
 import { checkSize, HoldfastError } from "./errors.js";
-import { anInteger, anything, aString, aStringMap, aTime, type Checks, orNull } from "./options.js";
+import { aBoolean, anInteger, anything, aString, aStringMap, aTime, type Checks, orNull } from "./options.js";
 
 type Times = "not_before" | "not_after";
 
@@ -20,6 +20,7 @@ export const messageChecks: Checks<Message> = {
   if_exists: aString,
   unique: aString,
   unique_for_ms: orNull(anInteger),
+  unique_forever: aBoolean,
   key: aString,
   group: aString,
   priority: anInteger,
@@ -35,6 +36,8 @@ export const messageChecks: Checks<Message> = {
 export interface Enqueued extends Ref {
   /** The ID or unique key was already taken, and this is the message that has it. */
   kept: boolean;
+  /** The state of a kept message. With unique_forever, it may be "failed". */
+  state?: Schemas["State"];
 }
 
 type Ended = Exclude<Schemas["State"], "ready" | "scheduled" | "blocked" | "processing" | "unknown">;
@@ -48,6 +51,9 @@ const maxRequestBytes = 17 << 20;
 
 /** The least time for which an awaited outcome outlasts the longest retry. */
 const outcomeMarginMs = 3_600_000;
+
+/** The window of unique_forever, which is also the longest retention. */
+const foreverMs = 100 * 365 * dayMs;
 
 /** Short, so that waits that exceed the connection pool take turns. */
 const waitMs = 5000;
@@ -64,16 +70,16 @@ export async function enqueue(
   const generatedID = message.id ? undefined : timeOrderedID();
   request.id ||= generatedID;
   const replaces = message.if_exists === "replace";
-  if (!message.unique && message.unique_for_ms === undefined && !replaces) {
+  if (!message.unique && message.unique_for_ms === undefined && !message.unique_forever && !replaces) {
     // An ID is free again after the ack. This key also covers the remaining retries.
     request.unique = randomUUID();
     request.unique_for_ms = connection.retryMs + 2 * requestTimeoutMs;
   }
 
-  async function send(repeated: boolean): Promise<Ref & { kept?: boolean }> {
+  async function send(repeated: boolean): Promise<Ref & Partial<Enqueued>> {
     if (!repeated || replaces) return connection.post("enqueue", request, signal);
     if (generatedID) {
-      // A message that has failed no longer holds its ID or its unique key.
+      // A message that has failed no longer holds its ID, and perhaps not its unique key.
       const outcome = await connection.get("outcome", { queue, id: generatedID }, signal);
       if (outcome.ended_at) return outcome;
     }
@@ -84,8 +90,9 @@ export async function enqueue(
     return reply;
   }
 
-  const { id, generation, kept = false } = await repeat(send, { limitMs: connection.retryMs, signal });
-  return { queue, id, generation, kept: kept && id !== generatedID };
+  const { id, generation, kept, state } = await repeat(send, { limitMs: connection.retryMs, signal });
+  if (kept && id !== generatedID) return { queue, id, generation, kept, state };
+  return { queue, id, generation, kept: false };
 }
 
 /** Returns a UUIDv7, as the server would. */
@@ -121,6 +128,7 @@ async function retentionFor(connection: Connection, queue: string, message: Mess
     configured = queues[queue]?.settings?.retention_ms ?? 0;
   }
   // While it holds its unique key, a later call may be given this message.
+  if (message.unique_forever) return foreverMs;
   const uniqueMs = message.unique ? (message.unique_for_ms ?? dayMs) : 0;
   return Math.max(configured, uniqueMs + connection.retryMs + outcomeMarginMs);
 }

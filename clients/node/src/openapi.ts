@@ -276,6 +276,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/free-unique": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Free a unique key that a completed or failed message holds, so that the work can be enqueued again. */
+        post: operations["free_unique"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/groups": {
         parameters: {
             query?: never;
@@ -934,6 +951,8 @@ export interface components {
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
             unique_for_ms?: number | null;
+            /** @description instead of unique_for_ms: hold the key for 100 years after the ack, and also while the message is failed */
+            unique_forever?: boolean;
         };
         Enqueued: {
             /** @description distinguishes this message from others that reuse its ID */
@@ -944,6 +963,8 @@ export interface components {
             queue: string;
             /** @description the store revision that made it durable */
             revision: number;
+            /** @description of the kept message; the holder of a unique key may be completed or, with unique_forever, failed */
+            state?: components["schemas"]["State"];
         };
         Entry: {
             attempts: number;
@@ -1169,6 +1190,13 @@ export interface components {
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
             unique_for_ms?: number | null;
+            /** @description instead of unique_for_ms: hold the key for 100 years after the ack, and also while the message is failed */
+            unique_forever?: boolean;
+        };
+        FreeUniqueIn: {
+            queue: string;
+            /** @description the key, as it was enqueued */
+            unique: string;
         };
         GroupStatus: {
             /** @description it is at its concurrency or rate limit */
@@ -1326,6 +1354,8 @@ export interface components {
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
             unique_for_ms?: number | null;
+            /** @description instead of unique_for_ms: hold the key for 100 years after the ack, and also while the message is failed */
+            unique_forever?: boolean;
         };
         MessageOut: {
             /** @description its parents in a flow, starting at the root */
@@ -1418,7 +1448,7 @@ export interface components {
             cron?: string;
             /** @description instead of cron: the interval, at least 1,000 */
             every_ms?: number;
-            /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released */
+            /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released, other than for a sleep */
             keep_all: boolean;
             /** @description of that message, without its result; unknown if it has ended and is not retained; ignored in a request */
             last_outcome?: components["schemas"]["Outcome"];
@@ -1446,7 +1476,7 @@ export interface components {
             cron?: string;
             /** @description instead of cron: the interval, at least 1,000 */
             every_ms?: number;
-            /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released */
+            /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released, other than for a sleep */
             keep_all?: boolean;
             /** @description of that message, without its result; unknown if it has ended and is not retained; ignored in a request */
             last_outcome?: components["schemas"]["OutcomeIn"] | null;
@@ -1565,7 +1595,7 @@ export interface components {
             index: number;
         };
         ReleaseIn: {
-            /** @description the delay before the next attempt; with one, the release counts as a snooze unless it is unhandled; default: 0 */
+            /** @description the delay before the next attempt; with one, the release counts as a snooze unless it is unhandled or a sleep; default: 0 */
             delay_ms?: number;
             /** @description why the attempt ended; the history keeps the first 256 bytes */
             error?: string;
@@ -1575,6 +1605,8 @@ export interface components {
             pause_ms?: number;
             /** @description the receipt from the claim */
             receipt: string;
+            /** @description the delay is a planned part of the job, so a periodic message does not make its schedule skip ticks */
+            sleep?: boolean;
             /** @description this worker has no handler for the message's kind, which the health report then names; also set a delay */
             unhandled?: boolean;
         };
@@ -2447,6 +2479,39 @@ export interface operations {
         requestBody: {
             content: {
                 "application/json": components["schemas"]["RefIn"];
+            };
+        };
+        responses: {
+            /** @description success */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Nothing"];
+                };
+            };
+            /** @description an error, with a stable code */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+        };
+    };
+    free_unique: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["FreeUniqueIn"];
             };
         };
         responses: {

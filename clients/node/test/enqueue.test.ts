@@ -40,6 +40,12 @@ serverTest("a duplicate is refused, also if the refusal is lost", async (f) => {
   await assert.rejects(client.enqueue("q", { unique: "u", payload: 2 }), { code: "duplicate" });
 });
 
+serverTest("keep reports the state of the holder", async (f) => {
+  const file = { unique: "a.jpg", unique_forever: true, if_exists: "keep", payload: 1 } as const;
+  const first = await f.client.enqueue("q", file);
+  assert.deepEqual(await f.client.enqueue("q", file), { ...first, kept: true, state: "ready" });
+});
+
 serverTest("errors are typed, and invalid input changes nothing", async (f) => {
   await assert.rejects(f.client.enqueue("q", { payload: 1, priority: -1 }), (error: HoldfastError) => {
     assert.deepEqual([error.code, error.status, error.body?.field], ["invalid", 400, "priority"]);

@@ -76,8 +76,8 @@ local function checkNote(key, queue, name)
     check(q.Removal == 'queue' or n.ID and q:stores(n.ID, sub(name, #'history:' + 1)), 'no message has the history', key)
   elseif kind == 'UniqueNote' then
     local m = n.ID and q:findStored(n.ID, n.Generation)
-    local holds = needsUnique(m, sub(name, #'unique:' + 1)) and (m.State ~= 'failed' or tx.isRoot(m.Meta))
-    check(holds, 'no live message or failed flow holds', key)
+    local holds = needsUnique(m, sub(name, #'unique:' + 1)) and (m.State ~= 'failed' or tx.keepsUniqueIfFailed(m.Meta))
+    check(holds, 'no stored message keeps', key)
   elseif kind ~= 'ChildNote' then
     tx.failedOf(n)
   end

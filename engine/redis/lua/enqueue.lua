@@ -1,5 +1,8 @@
-local function kept(name, id, generation)
-  return {Queue = name, ID = id, Generation = generation, Revision = tx.revision(), Kept = true}
+-- kept returns the result of an enqueue that adds nothing. m is the live or failed
+-- message, or nil if the generation has completed.
+function Queue:kept(id, generation, m)
+  local state = m and tx.stateOf(m) or 'completed'
+  return {Queue = self.name, ID = id, Generation = generation, Revision = tx.revision(), Kept = true, State = state}
 end
 
 -- enqueue adds a message. flow is nil, or a Meta with its place in a flow.
@@ -17,18 +20,25 @@ function tx.enqueue(name, message, flow)
   local limit = not tx.uncapped and q.Settings.MaxPending
   local pending = limit and q:pending()
   if owner then
-    q:checkFailedRoot(owner.ID, owner.Generation)
-    if message.IfExists == 'keep' then return kept(name, owner.ID, owner.Generation) end
-    if owner.Expires then refuse('uniqueCompleted', name, owner.ID, owner.Expires) end
-    if message.IfExists ~= 'replace' then refuse('uniqueHeld', name, owner.ID) end
-    id = q:replaceOwner(owner, message)
+    local holder = q:findStored(owner.ID, owner.Generation)
+    local failed = holder and holder.State == 'failed'
+    if message.IfExists == 'keep' and (not failed or tx.uniqueForever(holder.Meta)) then
+      return q:kept(owner.ID, owner.Generation, holder)
+    elseif failed then
+      q:checkFailedRoot(owner.ID, owner.Generation)
+      refuse('uniqueFailed', name, owner.ID)
+    elseif owner.Generation ~= tx.acked then -- otherwise it hands the key to its follow-up
+      if owner.Expires then refuse('uniqueCompleted', name, owner.ID, owner.Expires) end
+      if message.IfExists ~= 'replace' then refuse('uniqueHeld', name, owner.ID) end
+      id = q:replaceOwner(owner, message)
+    end
   end
   local s = q:slot(id)
   local newest = s.Pending or s.Claimed
   local wanted = newest and not (newest.Meta and newest.Meta.Cancelled)
   if flow and not wanted and tx.isRoot(flow) then q:checkFailedRootID(id) end
   if wanted and message.IfExists == 'keep' then
-    return kept(name, id, newest.Generation)
+    return q:kept(id, newest.Generation, newest)
   elseif newest and not message.IfExists then
     refuse('duplicate', name, id, leased(s.front) and 'processing' or 'pending')
   elseif s.Pending then
@@ -60,7 +70,7 @@ end
 
 function calls.enqueueBatch(name, batch)
   local out, refused = {}, {}
-  local conflicts = {duplicate = true, uniqueHeld = true, uniqueCompleted = true, flowFailed = true, queueFull = true}
+  local conflicts = {duplicate = true, uniqueHeld = true, uniqueCompleted = true, uniqueFailed = true, flowFailed = true, queueFull = true}
   for i, message in ipairs(batch) do
     local err, enqueued = catchAbort(tx.enqueue, name, message)
     if err and not conflicts[err[1]] then error(err) end

@@ -3,7 +3,7 @@ function tx.entry(name, id, m)
     Queue = name, ID = id, Generation = m.Generation, State = tx.stateOf(m), Seq = m.Seq,
     EnqueuedAt = m.EnqueuedAt, NotBefore = m.NotBefore, Key = m.Key,
     Attempts = m.Attempts, Uncounted = m.Uncounted, Expiries = m.Expiries, Error = m.LastError,
-    PayloadBytes = m.Size, Returned = m.Returned,
+    PayloadBytes = m.Size, Returned = tx.returnReason(m),
   }
   local x = m.Meta
   if x then

@@ -15,7 +15,7 @@ function Queue:ended(id, m, n)
   if announced(m) then tx.announce('ended ' .. m.Generation, '') end
   if n.State == 'completed' then
     self:startUniqueWindow(id, m)
-  elseif n.State ~= 'failed' or not tx.isRoot(m.Meta) then
+  elseif n.State ~= 'failed' or not tx.keepsUniqueIfFailed(m.Meta) or self:olderWithUnique(id, m) then
     self:releaseUnique(id, m)
   end
   if n.State ~= 'failed' then self:dropChildren(m, kept, n.Error == 'cancelled') end

@@ -94,7 +94,7 @@ end
 -- enqueuePeriodic returns p with its latest message, and the result of the enqueue.
 function Queue:enqueuePeriodic(p, id)
   if not p.KeepAll and self:lastTickWaits(p) then
-    return p, {Queue = self.name, ID = p.LastID, Generation = p.LastGeneration, Revision = tx.revision(), Kept = true}
+    return p, self:kept(p.LastID, p.LastGeneration, self:findStored(p.LastID, p.LastGeneration))
   end
   local m = with(p.Meta or NONE, {ID = p.ID ~= '' and p.ID or id, Key = p.Key, Payload = p.Payload, IfExists = 'keep'})
   m.Retention = m.Retention and m.Retention * 1000

@@ -19,6 +19,11 @@ local function leased(m)
   return m.Lease ~= nil and m.Returned == ''
 end
 
+-- returnReason returns m.Returned as callers see it.
+function tx.returnReason(m)
+  return m.Returned == 'slept' and 'released' or m.Returned
+end
+
 local function failures(m)
   return m.Attempts - m.Uncounted - m.Expiries
 end

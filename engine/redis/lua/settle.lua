@@ -11,7 +11,7 @@ function tx.checkReceipt(r, s)
   elseif m.Attempts ~= r.Attempt then
     refuse('stale', r, m.Attempts, 'claimed again')
   elseif not m.Lease then
-    refuse('stale', r, m.Attempts, m.Returned)
+    refuse('stale', r, m.Attempts, tx.returnReason(m))
   elseif m.Lease.Nonce ~= r.Nonce then -- a failover undid the claim of r
     refuse('stale', r, m.Attempts, 'claimed again')
   end
@@ -37,6 +37,7 @@ end
 function tx.ack(r, result)
   local q, s = tx.claimed(r)
   q:finish(r.ID, s, s.Claimed, 'Completed', q.Extended and {State = 'completed', Result = result})
+  tx.acked = r.Generation
 end
 
 -- unreaped returns a copy of m as it was before a reap.
@@ -53,6 +54,7 @@ function tx.release(r, o)
   local m = unreaped(s.Claimed)
   m.Returned, m.Lease, m.Uncounted = o.Unhandled and 'unhandled' or 'released', nil, m.Uncounted + 1
   if o.Snooze then tx.countSnooze(m) end
+  if o.Sleep then m.Returned = 'slept' end
   tx.trackUnhandled(m)
   tx.setDelay(m, o.Delay)
   q:count('Released')

@@ -30,6 +30,7 @@ function tx.update(request)
   tx.previous = tx.queues or NONE -- merged calls mostly use the same queue
   tx.queues, tx.promoted, tx.delivered, tx.bytes = {}, 0, 0, 0
   if tx.ticked or tx.removing then tx.ticked, tx.removing = nil, nil end
+  tx.acked = nil
   if tx.lateChecked or tx.uncapped then tx.lateChecked, tx.moreLate, tx.uncapped = nil, nil, nil end
   local err, result = catchAbort(dispatch, cmsgpack.unpack(request))
   if err then
@@ -73,7 +74,7 @@ return function(keys, args)
     now = now, micros = 999, -- now is rounded down, and no delay may end early
     events = {}, payloads = {}, payloadNames = {},
     -- Declaring these saves growing the table.
-    format = nil, header = nil, fetched = nil, previous = nil, queues = nil, tokens = nil, tokenPrefix = nil,
+    format = nil, header = nil, fetched = nil, previous = nil, queues = nil, tokens = nil, tokenPrefix = nil, acked = nil,
     promoted = 0, delivered = 0, bytes = 0,
   }, inherit)
   if args[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(args[3]) end

@@ -2,6 +2,7 @@
 function calls.EnqueueChange(c) return {Enqueued = tx.enqueue(c.Queue, c.Message)} end
 function calls.CancelChange(c) return {Cancelling = tx.cancel(c.Ref)} end
 function calls.ForgetChange(c) tx.forget(c.Ref) end
+function calls.FreeUniqueChange(c) tx.freeUnique(c.Queue, c.Unique) end
 function calls.RunNowChange(c) tx.runNow(c.Ref) end
 function calls.ClaimChange(c) return {Claimed = tx.claim(c.Queue, c.Options)} end
 function calls.LoadChange(c) return {Claimed = tx.load(c.Queue, c.ID, c.Options)} end

@@ -1,3 +1,11 @@
+function tx.uniqueForever(x)
+  return x.UniqueFor == 100 * 365 * 24 * 3600 * 1000 -- queue.UniqueForever
+end
+
+function tx.keepsUniqueIfFailed(x)
+  return tx.uniqueForever(x) or tx.isRoot(x)
+end
+
 -- uniqueOwner returns the note of the generation that holds a key, if one does.
 function Queue:uniqueOwner(digest)
   return digest and self:note('unique:' .. digest)
@@ -12,12 +20,18 @@ function Queue:takeUnique(id, m)
   if digest then self:putNote('unique:' .. digest, {ID = id, Generation = m.Generation}) end
 end
 
+-- olderWithUnique returns the claimed generation of id if it needs the key of m.
+function Queue:olderWithUnique(id, m)
+  local older = self:slot(id).Claimed
+  return needsUnique(older, meta(m).Unique) and older
+end
+
 function Queue:releaseUnique(id, m)
   local digest = meta(m).Unique
   local owner = self:uniqueOwner(digest)
   if not owner or owner.Generation ~= m.Generation then return end
-  local older = self:slot(id).Claimed
-  if needsUnique(older, digest) then self:takeUnique(id, older) else self:putNote('unique:' .. digest, NONE) end
+  local older = self:olderWithUnique(id, m)
+  if older then self:takeUnique(id, older) else self:putNote('unique:' .. digest, NONE) end
 end
 
 function Queue:startUniqueWindow(id, m)
@@ -43,4 +57,12 @@ function Queue:replaceOwner(owner, message)
     refuse('uniqueHeld', self.name, owner.ID)
   end
   return owner.ID
+end
+
+function tx.freeUnique(name, digest)
+  local q = tx.writable(name)
+  local owner = q:uniqueOwner(digest)
+  if not owner then refuse('uniqueFree', name) end
+  if selected(q:slot(owner.ID), owner.Generation)[1] then refuse('uniqueLive', name, owner.ID) end
+  q:putNote('unique:' .. digest, NONE)
 end

@@ -13,6 +13,7 @@ var periodicCases = []testCase{
 	{"firing without a claim", periodicFire},
 	{"downtime", periodicDowntime},
 	{"a tick is skipped while the last one waits", periodicSkips},
+	{"a sleep skips no tick", periodicSleep},
 	{"a fixed ID does not overlap", periodicFixedID},
 	{"a run by hand", periodicRunByHand},
 	{"the last run", periodicLastRun},
@@ -137,6 +138,44 @@ func periodicSkips(s *fixture) {
 	s.setPeriodic(p)
 	s.fires(time.Second, 1)
 	equal(s, "skipped", s.listPeriodic(1)[0].Skipped, 4)
+}
+
+func periodicSleep(s *fixture) {
+	claim := func() queue.Receipt { return s.claim(mail, queue.ClaimOptions{})[0].Receipt }
+	sleep := func(d time.Duration) queue.Receipt {
+		r := claim()
+		s.must(s.Store.Release(s.ctx, r, queue.ReleaseOptions{Delay: d, Sleep: true}))
+		return r
+	}
+	start := func(m queue.Message) {
+		s.deleteQueue(mail)
+		s.setPeriodic(queue.Periodic{Queue: mail, Name: "job", Every: minute, Message: m})
+		s.fires(minute, 1)
+	}
+	start(message(""))
+	equal(s, "returned", s.entry(mail, sleep(time.Hour).ID).Returned, queue.ReturnReleased)
+	s.fires(minute, 1)
+	sleep(time.Second)
+	s.pause(mail)
+	s.fires(minute, 1) // the sleeper is due, but unclaimed
+	s.fires(minute, 0)
+
+	start(message(""))
+	sleep(0)
+	r := claim()
+	s.refusedAt(0, queue.ErrInvalid, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Sleep: true, Unhandled: true}})
+	s.release(r, time.Hour)
+	s.fires(minute, 0) // it has snoozed since its sleep
+
+	start(message("fixed"))
+	sleep(time.Hour)
+	s.fires(minute, 0)
+
+	start(message("", func(m *queue.Message) { m.Key = "k" }))
+	sleep(time.Hour)
+	s.fires(minute, 1)
+	s.takes(mail, 1, "") // the sleeper keeps its key
+	s.fires(minute, 0)
 }
 
 func periodicFixedID(s *fixture) {

@@ -20,6 +20,13 @@ var uniqueCases = []testCase{
 	{"keep ignores a child that is being cancelled", keepCancelledChild},
 	{"only the owner frees it", uniqueOwner},
 	{"one of several producers wins", uniqueRace},
+	{"forever: each file once", foreverEachFileOnce},
+	{"forever: a failed holder", foreverFailedHolder},
+	{"forever: a failed root", foreverFailedRoot},
+	{"forever: a failure behind a claimed generation", foreverBehindClaimed},
+	{"freeing a key", uniqueFree},
+	{"a chain hands its key on", handOverChain},
+	{"only a follow-up gets the key", handOverOnlyToFollowUp},
 }
 
 func unique(text string, window time.Duration) messageOption {
@@ -34,6 +41,11 @@ func (s *fixture) holdsUnique(owner queue.Enqueued, text string) {
 	e := s.put(owner.Queue, "other", unique(text, 0), ifExists(queue.Keep))
 	equal(s, "holder", e.Ref(), owner.Ref())
 	equal(s, "kept", e.Kept, true)
+	if state := s.outcome(e.Ref()).State; state != queue.Unknown {
+		equal(s, "state", e.State, state)
+	} else {
+		equal(s, "state", e.State, queue.Completed)
+	}
 	equal(s, "revision", s.revision(), before)
 }
 

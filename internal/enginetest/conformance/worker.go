@@ -29,6 +29,7 @@ func RunWorker(t *testing.T, open func(*testing.T) Engine) {
 	for name, test := range map[string]func(*testing.T, Engine){
 		"CrashingMessage": crashingMessage,
 		"LargeFollowUps":  largeFollowUps,
+		"SleepingTicks":   sleepingTicks,
 		"Steps":           stepsResume,
 		"UnknownKind":     unknownKind,
 	} {

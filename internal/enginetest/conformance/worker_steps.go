@@ -2,7 +2,9 @@ package conformance
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"log/slog"
 	"slices"
 	"testing"
 	"time"
@@ -57,4 +59,35 @@ func loseLease(ctx context.Context, store queue.Store, r queue.Receipt) error {
 		return err
 	}
 	return store.Release(ctx, applied[1].Claimed.Deliveries[0].Receipt, queue.ReleaseOptions{})
+}
+
+// sleepingTicks runs a daily job that works and then sleeps for a week.
+func sleepingTicks(t *testing.T, e Engine) {
+	const days = 32
+	daily := queue.Periodic{Queue: workerQueue, Name: "daily", Every: day, Message: queue.Message{Payload: []byte("1")}}
+	if _, err := e.Store.SetPeriodic(t.Context(), daily); err != nil {
+		t.Fatal(err)
+	}
+	runs := 0
+	job := func(ctx context.Context, _ *received) error {
+		_, err := worker.Step(ctx, "work", func(context.Context) (int, error) {
+			runs++
+			return runs, nil
+		})
+		if err != nil {
+			return err
+		}
+		return worker.Sleep(ctx, "week", 7*day)
+	}
+	o := worker.Options{Concurrency: 1, Logger: slog.New(slog.DiscardHandler)}
+	for range days {
+		e.Advance(day)
+		if _, err := worker.RunUntilIdle(t.Context(), queue.New[json.RawMessage](e.Store, workerQueue), job, o); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if runs != days {
+		t.Errorf("the job ran %d times in %d days", runs, days)
+	}
+	wantCounts(t, e.Store, days-7, 0)
 }

@@ -70,6 +70,8 @@ func (m *Model) apply(st Step, got *Result) Result {
 		m.sweep("")
 	case RunNow:
 		return m.runNow(st)
+	case FreeUnique:
+		return m.freeUnique(st)
 	case Reprocess, Purge:
 		return m.removeFailed(st)
 	case Clear:
@@ -183,6 +185,9 @@ func (m *Model) update(st Step, got *Result) Result {
 	var want Result
 	for i, c := range st.Changes {
 		var out Result
+		if c.Op == Ack {
+			m.acked, _ = m.byReceipt(c.Receipt)
+		}
 		if c.Op == Cursor {
 			m.queue(c.Queue).cursor = c.Cursor
 		} else {
@@ -196,5 +201,6 @@ func (m *Model) update(st Step, got *Result) Result {
 	}
 	m.reached = before.reached
 	m.uncapped = false
+	m.acked = nil
 	return want
 }

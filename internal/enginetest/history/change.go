@@ -27,7 +27,7 @@ func single(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (out q
 		out.Deadline, err = s.Extend(ctx, r, leaseOf(st))
 	case Cancel:
 		out.Cancelling, err = s.Cancel(ctx, refOf(st))
-	case EnqueueFlow, RunNow:
+	case EnqueueFlow, RunNow, FreeUnique:
 		return updateOne(ctx, s, st)
 	}
 	return out, err
@@ -54,7 +54,7 @@ func claimOptions(st Step) queue.ClaimOptions {
 }
 
 func releaseOptions(st Step) queue.ReleaseOptions {
-	return queue.ReleaseOptions{Delay: st.Delay, Error: st.Error, Snooze: st.Snooze, Unhandled: st.Unhandled}
+	return queue.ReleaseOptions{Delay: st.Delay, Error: st.Error, Snooze: st.Snooze, Unhandled: st.Unhandled, Sleep: st.Sleep}
 }
 
 func refOf(st Step) queue.Ref { return queue.Ref{Queue: st.Queue, ID: st.IDs[0], Generation: st.Gen} }
@@ -126,6 +126,8 @@ func change(st Step) (queue.Change, error) {
 		return queue.CancelChange{Ref: refOf(st)}, nil
 	case RunNow:
 		return queue.RunNowChange{Ref: refOf(st)}, nil
+	case FreeUnique:
+		return queue.FreeUniqueChange{Queue: st.Queue, Unique: st.Uniques[0]}, nil
 	case Pause:
 		return queue.PauseChange{Queue: st.Queue, Options: queue.PauseOptions{Group: st.Group, For: st.Delay}}, nil
 	case Cursor:

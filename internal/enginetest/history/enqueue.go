@@ -90,6 +90,9 @@ func (m *Model) accept(want *Result, x *message, kept bool, got *Result) {
 	m.learn(x, reported.ID, reported.Generation)
 	want.Refs = append(want.Refs, x.ref())
 	want.Kept = append(want.Kept, kept)
+	if !x.live() {
+		want.Ended = append(want.Ended, m.fate(x, Fate{}).State)
+	}
 	if !kept {
 		want.Revision = m.observeRevision(got.Revision)
 	}
@@ -119,11 +122,20 @@ func (m *Model) add(x *message, exists queue.IfExists) (_ *message, kept bool, _
 	}
 	m.applyCancellations(x.queue, x.id)
 	before := m.gauges(x.queue).Pending
+	if m.acked != nil && m.acked == m.keyHolder(x.queue, x.unique) && exists != queue.Keep {
+		m.freeKey(x.queue, x.unique) // the follow-up takes it
+	}
 	if holder := m.keyHolder(x.queue, x.unique); holder != nil {
 		switch {
-		case holder.phase == failed:
+		case holder.phase == failed && holder.uniqueFor == queue.UniqueForever && exists == queue.Keep:
+			m.reach("unique: Keep returns a failed holder")
+			return holder, true, nil
+		case holder.phase == failed && holder.root():
 			m.reach("unique: a failed root refuses its key")
 			return holder, false, queue.ErrFlowFailed
+		case holder.phase == failed:
+			m.reach("unique: a failed holder refuses its key")
+			return holder, false, queue.ErrDuplicate
 		case exists == queue.Keep:
 			m.reach("unique: Keep returns the holder")
 			return holder, true, nil
@@ -235,7 +247,10 @@ func (m *Model) keyUntil(x *message, how phase) int64 {
 	switch {
 	case x.unique == "":
 		return 0
-	case how == failed && x.root() && holder == x:
+	case how == failed && (x.root() || x.uniqueFor == queue.UniqueForever) && holder == x:
+		if older := m.inFlight(x.queue, x.id); older != nil && older != x && older.unique == x.unique && !older.cancelling {
+			return 0
+		}
 		return math.MaxInt64
 	case how != completed:
 		return 0
@@ -247,4 +262,24 @@ func (m *Model) keyUntil(x *message, how phase) int64 {
 		return 0
 	}
 	return m.later(x.uniqueFor)
+}
+
+func (m *Model) freeUnique(st Step) Result {
+	switch holder := m.keyHolder(st.Queue, st.Uniques[0]); {
+	case holder == nil:
+		return refused(queue.ErrNotFound)
+	case holder.live():
+		m.reach("unique: a live holder's key cannot be freed")
+		return refused(queue.ErrDuplicate)
+	}
+	m.reach("unique: a key is freed by its text")
+	m.freeKey(st.Queue, st.Uniques[0])
+	return Result{}
+}
+
+// freeKey takes a unique key from the ended messages that hold it.
+func (m *Model) freeKey(name, unique string) {
+	for _, x := range m.all(func(x *message) bool { return x.queue == name && x.unique == unique }) {
+		x.keyUntil = 0
+	}
 }

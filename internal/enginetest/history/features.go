@@ -80,6 +80,8 @@ func (x Mix) primeFeatures() (out []Step) {
 		unique := func(id string) Step {
 			return Step{Op: Enqueue, Queue: name, IDs: []string{id}, Uniques: []string{"u"}, UniqueFor: x.period(), IfExists: queue.Replace}
 		}
+		rejected := Step{Op: Enqueue, Queue: name, IDs: []string{"f"}, Uniques: []string{"v"}, UniqueFor: queue.UniqueForever}
+		out = append(out, rejected, load("f"), Step{Op: Retry, Most: 1})
 		fails, holds := x.IDs[1], x.IDs[2]
 		out = append(out, unique(fails), load(fails), Step{Op: Retry, Most: 1}, unique(holds), load(holds))
 	}
@@ -156,7 +158,7 @@ func (x Mix) messageOptions(st *Step, rng *rand.Rand) {
 		for range st.IDs {
 			st.Uniques = append(st.Uniques, pick(rng, "", "u", "u", "v"))
 		}
-		st.UniqueFor = pick(rng, queue.UniqueWhileLive, queue.UniqueWhileLive, x.period(), x.period(), 2*x.period(), 0)
+		st.UniqueFor = pick(rng, queue.UniqueWhileLive, queue.UniqueWhileLive, x.period(), x.period(), 2*x.period(), 0, queue.UniqueForever, queue.UniqueForever)
 		st.IfExists = pick(rng, queue.Refuse, queue.Keep, queue.Replace, queue.Replace)
 	}
 	if x.has(Groups) && rng.IntN(4) > 0 {

@@ -52,12 +52,13 @@ var weights = []weight{
 	{EnqueueFlow, 8, Flows}, {Children, 2, Flows}, {Reprocess, 5, Flows}, {Claim, 6, Flows}, {Ack, 5, Flows},
 	{Retry, 2, Flows}, {Fail, 3, Flows}, {Load, 2, Flows},
 	{Enqueue, 8, UniqueKeys}, {Claim, 4, UniqueKeys}, {Ack, 4, UniqueKeys}, {Fail, 2, UniqueKeys}, {Reprocess, 2, UniqueKeys},
+	{FreeUnique, 2, UniqueKeys},
 	{Cancel, 7, Cancellation},
 	{Advance, 6, Pressure}, {Pause, 3, Pressure}, {Configure, 3, Pressure}, {Enqueue, 3, Pressure},
 	{SaveCheckpoint, 12, Checkpoints}, {Reap, 8, Checkpoints}, {Claim, 6, Checkpoints}, {Show, 2, Checkpoints},
 	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes}, {ListFinished, 1, Outcomes}, {Show, 2, Outcomes},
 	{SetPeriodic, 4, Schedules}, {RunPeriodic, 2, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
-	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 3, Schedules},
+	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 3, Schedules}, {Release, 3, Schedules},
 	{Enqueue, 10, Groups}, {Claim, 4, Groups}, {Configure, 3, Groups}, {Pause, 2, Groups}, {Resume, 2, Groups},
 	{ListGroups, 2, Groups}, {Peek, 2, Groups}, {Extend, 4, Groups}, {Load, 3, Groups}, {Reap, 3, Groups},
 	{Configure, 3, Limits}, {Claim, 4, Limits}, {Extend, 5, Limits}, {Reap, 4, Limits}, {Enqueue, 4, Limits}, {Load, 5, Limits},
@@ -167,6 +168,13 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 			st.Changes = []Step{cancel}
 			break
 		}
+		if x.has(UniqueKeys) && rng.IntN(3) == 0 { // an ack with a follow-up
+			ack, ok := x.settlement(Ack, rng, k)
+			followUp := Step{Op: Enqueue, Queue: pick(rng, x.Queues...)}
+			x.messages(&followUp, rng, 1)
+			st.Changes = []Step{ack, followUp}
+			return st, ok
+		}
 		for range 2 + rng.IntN(2) {
 			if c, ok := x.change(rng, k); ok {
 				st.Changes = append(st.Changes, c)
@@ -179,6 +187,8 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st = x.flow(rng, st.Queue, pick(rng, x.IDs...), 0)
 	case Cancel, RunNow, Outcome, Children:
 		x.ref(&st, rng, k)
+	case FreeUnique:
+		st.Uniques = []string{pick(rng, "u", "u", "v")}
 	case Configure:
 		x.settings(&st, rng)
 	case SetPeriodic, RunPeriodic, DeletePeriodic:
@@ -241,7 +251,8 @@ func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 	case Release:
 		st.Delay = x.delay(rng)
 		st.Unhandled = x.Features != 0 && rng.IntN(4) == 0
-		if x.Features != 0 && st.Delay > 0 && !st.Unhandled {
+		st.Sleep = x.has(Schedules) && !st.Unhandled && rng.IntN(2) == 0
+		if x.Features != 0 && st.Delay > 0 && !st.Unhandled && !st.Sleep {
 			st.Snooze = true
 			st.Error = "offline"
 		}

@@ -35,7 +35,8 @@ type Model struct {
 	dead      []string   // holders
 	gens      []string   // all generations seen
 
-	uncapped bool // the enqueue in progress is exempt from MaxPending
+	uncapped bool     // the enqueue in progress is exempt from MaxPending
+	acked    *message // by the latest ack of the update in progress
 
 	reached map[string]int // see reach; nil: not counted
 }
@@ -89,6 +90,7 @@ type message struct {
 	holder     string // empty: none
 	fence      uint64
 	cancelling bool
+	sleeps     bool // its release was a sleep
 
 	unique    string
 	uniqueFor time.Duration

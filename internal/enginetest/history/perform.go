@@ -70,7 +70,7 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 		return a, a.deliver(d)
 	case Fail:
 		a.Failed, err = s.Fail(ctx, r, queue.FailOptions{Error: st.Error, As: st.As})
-	case Claim, Ack, Release, Retry, Extend, EnqueueFlow, Cancel, RunNow:
+	case Claim, Ack, Release, Retry, Extend, EnqueueFlow, Cancel, RunNow, FreeUnique:
 		var out queue.Applied
 		out, err = single(ctx, s, st, r)
 		if err == nil {
@@ -182,6 +182,9 @@ func (a *Result) accept(es ...queue.Enqueued) {
 	for _, e := range es {
 		a.Refs = append(a.Refs, e.Ref())
 		a.Kept = append(a.Kept, e.Kept)
+		if e.Kept && !e.State.Live() {
+			a.Ended = append(a.Ended, e.State)
+		}
 		if !e.Kept {
 			a.Revision = e.Revision
 		}

@@ -140,11 +140,15 @@ func (m *Model) fire(s *schedule) {
 func (m *Model) enqueuePeriodic(s *schedule, id string) (_ *message, kept bool) {
 	previous := m.at(s.previous)
 	if previous != nil && !m.late(previous) && slices.Contains([]phase{pending, released, unhandled}, previous.phase) {
-		if !s.KeepAll {
+		switch {
+		case s.KeepAll:
+			m.reach("periodic: KeepAll adds to an unclaimed tick")
+		case previous.sleeps:
+			m.reach("periodic: a sleep skips no tick")
+		default:
 			m.reach("periodic: a tick is skipped while the previous one waits")
 			return previous, true
 		}
-		m.reach("periodic: KeepAll adds to an unclaimed tick")
 	}
 	x := &message{place: place{queue: s.queue}, id: cmp.Or(s.ID, id), key: s.Key, priority: s.Priority, content: Content{Source: s.Name}}
 	x.notAfter = m.later(s.TTL)

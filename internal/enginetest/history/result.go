@@ -15,9 +15,10 @@ type Result struct {
 	At      []int  `json:"at,omitempty"`      // refused indexes of a batch or update
 	Current uint64 `json:"current,omitempty"` // LostError.Current
 
-	Refs     []queue.Ref `json:"refs,omitempty"`     // enqueue
-	Kept     []bool      `json:"kept,omitempty"`     // enqueue
-	Revision uint64      `json:"revision,omitempty"` // enqueue, unless Kept; status
+	Refs     []queue.Ref   `json:"refs,omitempty"`     // enqueue
+	Kept     []bool        `json:"kept,omitempty"`     // enqueue
+	Ended    []queue.State `json:"ended,omitempty"`    // enqueue: the states of the kept messages that are not live
+	Revision uint64        `json:"revision,omitempty"` // enqueue, unless Kept; status
 
 	Deliveries []Delivered `json:"deliveries,omitempty"` // claim, load
 	Until      int64       `json:"until,omitempty"`      // extend: the deadline; retry, set periodic: the next due time

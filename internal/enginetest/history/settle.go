@@ -54,6 +54,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		m.end(x, completed)
 	case Release:
 		x.phase = released
+		x.sleeps = st.Sleep
 		x.expiries = counted
 		x.notBefore = m.later(st.Delay)
 		if st.Unhandled {

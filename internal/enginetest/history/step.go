@@ -31,6 +31,7 @@ const (
 	Update         = "update"
 	Cancel         = "cancel"
 	RunNow         = "run now"
+	FreeUnique     = "free unique"
 	Configure      = "configure"
 	SetPeriodic    = "set periodic"
 	RunPeriodic    = "run periodic"
@@ -93,6 +94,7 @@ type Step struct {
 
 	Unhandled       bool `json:"unhandled,omitempty"`        // release
 	Snooze          bool `json:"snooze,omitempty"`           // release
+	Sleep           bool `json:"sleep,omitempty"`            // release
 	WithoutChildren bool `json:"without_children,omitempty"` // reprocess
 	FromStart       bool `json:"from_start,omitempty"`       // reprocess
 

@@ -65,3 +65,13 @@ func enqueueFlow(ctx context.Context, s *Server, in wire.Flow) (enqueueBatchOut,
 	applied, err := ops.Apply(ctx, s.Store, f)
 	return enqueueBatchOut{enqueuedLines(applied.Flow)}, err
 }
+
+type freeUniqueIn struct {
+	Queue  string `json:"queue" required:"true"`
+	Unique string `json:"unique" required:"true" doc:"the key, as it was enqueued"`
+}
+
+func freeUnique(ctx context.Context, s *Server, in freeUniqueIn) (nothing, error) {
+	_, err := ops.Apply(ctx, s.Store, queue.FreeUniqueChange(in))
+	return nothing{}, err
+}

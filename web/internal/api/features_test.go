@@ -156,6 +156,8 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"configure", `{"queue":"q","group_rate":1}`, "group_rate", "group_rate and group_per_ms"},
 		{"configure", `{"queue":"q","retention_ms":9223372036854775807}`, "", "retention_ms is"},
 		{"enqueue", `{"queue":"q","payload":1,"unique_for_ms":1}`, "unique_for_ms", "requires unique"},
+		{"enqueue", `{"queue":"q","payload":1,"unique_forever":true}`, "", "unique_forever requires unique"},
+		{"enqueue", `{"queue":"q","payload":1,"unique":"u","unique_for_ms":0,"unique_forever":true}`, "", "not both"},
 		{"enqueue", `{"queue":"q","payload":1,"unique":"\ud800"}`, "", "unique must be"},
 		{"enqueue", `{"queue":"q","payload":1,"headers":{"a":"1","a":"2"}}`, "", "headers must be"},
 		{"enqueue-batch", `{"queue":"q","messages":[{"payload":1,"priority":-1}]}`, "priority", "priority is -1"},
@@ -181,6 +183,33 @@ func TestUniqueWhileLive(t *testing.T) {
 	refused(t, status, text, 409, "duplicate")
 	s.expect("ack", s.take()+"}")
 	s.expect("enqueue", body)
+}
+
+func TestUniqueForever(t *testing.T) {
+	s := newFixture(t)
+	const body = `{"queue":"q","payload":1,"unique":"a é","unique_forever":true,"if_exists":"keep"}`
+	const key = `{"queue":"q","unique":"a é"}`
+	s.expect("enqueue", body)
+	status, text := s.post("/v1/free-unique", key)
+	refused(t, status, text, 409, "duplicate")
+	s.expect("fail", s.take()+"}")
+	s.expect("enqueue", body, `"kept":true,"state":"failed"`)
+	s.expect("free-unique", key)
+	status, text = s.post("/v1/free-unique", key)
+	refused(t, status, text, 404, "not_found")
+}
+
+func TestReleaseForASleep(t *testing.T) {
+	withFakeClock(t, func(t *testing.T, s *fixture) {
+		const schedule = `{"queue":"q","name":"n"`
+		s.expect("set-periodic", schedule+`,"every_ms":3600000,"message":{"payload":1}}`)
+		s.expect("run-periodic", schedule+"}")
+		s.expect("release", s.take()+`,"delay_ms":60000,"sleep":true}`)
+		time.Sleep(time.Second) // a run by hand is named after its time
+		if _, text := s.post("/v1/run-periodic", schedule+"}"); strings.Contains(text, "kept") {
+			t.Errorf("the sleeping message held up its schedule: %s", text)
+		}
+	})
 }
 
 func TestReleaseOfAnUnhandledKind(t *testing.T) {

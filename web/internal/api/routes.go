@@ -14,6 +14,7 @@ var routes = []route{
 	post("/v1/enqueue", oneBody, "Add one message. It is durable when the response arrives.", enqueue),
 	post("/v1/enqueue-batch", batchBody, "Add several messages in one commit. If one is refused, none is added.", enqueueBatch),
 	post("/v1/enqueue-flow", batchBody, "Add a tree of messages in one commit. Each parent runs after its children.", enqueueFlow),
+	post("/v1/free-unique", oneBody, "Free a unique key that a completed or failed message holds, so that the work can be enqueued again.", freeUnique),
 
 	post("/v1/claim", smallBody, "Reap the queue's expired leases, then lease ready messages by priority, their group's turn and age.", claim),
 	post("/v1/wait-due", oneBody, "Wait until some of the queues have a message to claim, and name those. It neither claims nor reaps.", waitDue),

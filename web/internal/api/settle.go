@@ -72,9 +72,10 @@ func ack(ctx context.Context, s *Server, in ackIn) (nothing, error) {
 
 type releaseIn struct {
 	receiptIn
-	DelayMS   int64  `json:"delay_ms" doc:"the delay before the next attempt; with one, the release counts as a snooze unless it is unhandled; default: 0"`
+	DelayMS   int64  `json:"delay_ms" doc:"the delay before the next attempt; with one, the release counts as a snooze unless it is unhandled or a sleep; default: 0"`
 	Error     string `json:"error" lossy:"true" doc:"why the attempt ended; the history keeps the first 256 bytes"`
 	Unhandled bool   `json:"unhandled" doc:"this worker has no handler for the message's kind, which the health report then names; also set a delay"`
+	Sleep     bool   `json:"sleep" doc:"the delay is a planned part of the job, so a periodic message does not make its schedule skip ticks"`
 
 	PauseMS    int64  `json:"pause_ms" doc:"also pause the message's queue for this long, in the same commit, as after HTTP 429"`
 	PauseGroup string `json:"pause_group" doc:"with pause_ms: pause only this group, normally the message's own"`
@@ -87,7 +88,7 @@ type releaseOut struct {
 
 func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
 	s.stopTiming(in.Receipt, "release")
-	o := queue.ReleaseOptions{Error: in.Error, Snooze: in.DelayMS > 0 && !in.Unhandled, Unhandled: in.Unhandled}
+	o := queue.ReleaseOptions{Error: in.Error, Snooze: in.DelayMS > 0 && !in.Unhandled && !in.Sleep, Unhandled: in.Unhandled, Sleep: in.Sleep}
 	if err := wire.SetDuration(&o.Delay, "delay_ms", in.DelayMS); err != nil {
 		return releaseOut{}, err
 	}

@@ -48,7 +48,7 @@ func addCommands(sess *session.Session, root *cobra.Command) {
 		consume.ReapCommand)
 	group("Manage queues",
 		admin.SetCommand, admin.PauseCommand, admin.ResumeCommand, admin.ClearCommand,
-		inspect.ForgetCommand, admin.DeleteQueueCommand, admin.CursorCommand)
+		inspect.ForgetCommand, enqueue.FreeUniqueCommand, admin.DeleteQueueCommand, admin.CursorCommand)
 	group("Manage stores",
 		admin.InitCommand, admin.VerifyCommand, copycmd.SalvageCommand, copycmd.CopyCommand, copycmd.BackupCommand,
 		copycmd.RestoreCommand, admin.CollectCommand, admin.RecoverCommand, doctor.Command,

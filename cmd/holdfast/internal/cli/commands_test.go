@@ -24,7 +24,7 @@ func TestMachineInterface(t *testing.T) {
 	if want := fmt.Sprintf(`{"queue":"chat","id":"one","generation":"%s","revision":%d}`+"\n", e.Generation, e.Revision); one != want {
 		t.Errorf("enqueue: got %s, want %s", one, want)
 	}
-	if kept := s.Must("enqueue", "chat", `{"n":2}`, "--id", "one", "--if-exists", "keep", "--json"); !strings.HasSuffix(kept, `,"kept":true}`+"\n") {
+	if kept := s.Must("enqueue", "chat", `{"n":2}`, "--id", "one", "--if-exists", "keep", "--json"); !strings.HasSuffix(kept, `,"kept":true,"state":"ready"}`+"\n") {
 		t.Errorf("keep: %s", kept)
 	}
 	s.Refused(clierr.ExitRefused, "duplicate", "enqueue", "chat", `{"n":2}`, "--id", "one")

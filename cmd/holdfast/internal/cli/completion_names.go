@@ -47,7 +47,7 @@ var operandSpecs = map[string]operandSpec{
 	"delete-queue": {sources: []nameSource{queueNames}}, "work": {sources: []nameSource{queueNames}},
 	"show": {sources: []nameSource{queueNames, idsIn("")}}, "load": {sources: []nameSource{queueNames, liveIDs}},
 	"outcome": {sources: []nameSource{queueNames, liveIDs}}, "children": {sources: []nameSource{queueNames, liveIDs}},
-	"forget": {sources: []nameSource{queueNames}},
+	"forget": {sources: []nameSource{queueNames}}, "free-unique": {sources: []nameSource{queueNames}},
 	"cancel": {[]nameSource{queueNames, liveIDs}, true}, "run-now": {[]nameSource{queueNames, liveIDs}, true},
 	"periodic run": {sources: []nameSource{queueNames}},
 	"periodic set": {sources: []nameSource{queueNames}}, "periodic delete": {sources: []nameSource{queueNames}}, "periodic ls": {[]nameSource{queueNames}, true},

@@ -95,6 +95,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	run("", 0, "cancel", "mail", "c")
 	run("", 7, "outcome", "mail", "c")
 	run("", 0, "forget", "mail", "c")
+	run("", 1, "free-unique", "mail", "u")
 	run("", 0, "periodic", "set", "cron", "p", "1", "--cron", "@yearly", "--zone", "Europe/Oslo")
 	run("", 0, "periodic", "run", "cron", "p")
 	run("", 0, "status", "--json")

@@ -89,6 +89,8 @@ func (f *enqueueFlags) check(flags *pflag.FlagSet, args []string) error {
 		return clierr.Usagef("--timeout requires --wait")
 	case f.followUp && f.wait:
 		return clierr.Usagef("--follow-up cannot be combined with --wait, because a follow-up is enqueued after the job ends")
+	case f.uniqueForever && f.Unique == "" && !f.envelope && !f.flow:
+		return clierr.Usagef("--unique-forever requires --unique")
 	case !f.ndjson:
 	case len(args) == 2:
 		return errTwoInputs
@@ -193,7 +195,7 @@ func printEnqueued(sess *session.Session, e queue.Enqueued, line int) {
 	case sess.JSON:
 		sess.PrintJSON(EnqueuedLine{wire.Enqueued(e), line})
 	case e.Kept:
-		sess.Printf("kept %s %s (already enqueued)\n", e.Queue, e.ID)
+		sess.Printf("kept %s %s (%s)\n", e.Queue, e.ID, e.State)
 	default:
 		sess.Printf("enqueued %s %s\n", e.Queue, e.ID)
 	}

@@ -20,6 +20,7 @@ type messageFlags struct {
 	headers                   []string
 	file, ifExists, delay, at string
 	ttl, notAfter             string
+	uniqueForever             bool
 }
 
 // addTemplate adds the flags that also apply to a periodic message.
@@ -43,6 +44,7 @@ func (f *messageFlags) addAll(flags *pflag.FlagSet) {
 	flags.StringVar(&f.notAfter, "not-after", "", "expire it unless it starts before this `TIME`")
 	flags.StringVar(&f.Unique, "unique", "", "treat other messages with this unique `KEY` as duplicates")
 	flags.DurationVar(&f.UniqueFor, "unique-for", 0, "remember the unique key this long after completion; 0: not at all (default 24h)")
+	flags.BoolVar(&f.uniqueForever, "unique-forever", false, "remember the unique key for good, also while the message is failed")
 }
 
 // parse completes f.Message, except for its payload. It does not call Check.
@@ -69,6 +71,12 @@ func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
 	}
 	if flags.Changed("unique-for") && f.UniqueFor == 0 {
 		f.UniqueFor = queue.UniqueWhileLive
+	}
+	if f.uniqueForever {
+		if flags.Changed("unique-for") {
+			return clierr.Usagef("give --unique-for or --unique-forever, not both")
+		}
+		f.UniqueFor = queue.UniqueForever
 	}
 	if flags.Changed("ttl") {
 		f.TTL, err = session.ParseLength("--ttl", f.ttl)

@@ -48,8 +48,9 @@ enqueues it when it is due. Setting the same schedule again does not change the
 next run.
 
 After downtime, one message is enqueued for all the missed runs. A run is
-skipped while the previous message is unclaimed or released, unless you
-give --keep-all. With --id, it is skipped until that message has finished.
+skipped while the previous message is unclaimed or released, unless that
+message sleeps or you give --keep-all. With --id, it is skipped until that
+message has finished.
 
 In a cron expression, the day of month L is the last day: '0 18 L * *'.`,
 		Example: `  holdfast periodic set reports nightly '{}' --cron '30 2 * * *' --zone UTC
