@@ -6,7 +6,7 @@ type FindingCode string
 // Findings about one queue.
 const (
 	FindingUnclaimed     FindingCode = "unclaimed"      // nobody has claimed ready messages for MaxWait
-	FindingPaused        FindingCode = "paused"         // the same, because the queue is paused
+	FindingPaused        FindingCode = "paused"         // the same, because the queue or their group is paused
 	FindingLimited       FindingCode = "limited"        // the same, because of its concurrency limit
 	FindingUnreadable    FindingCode = "unreadable"     // the same, because the next one cannot be read
 	FindingQueueFull     FindingCode = "queue_full"     // a queue refuses enqueues because of its MaxPending
@@ -14,6 +14,16 @@ const (
 	FindingOverdueLeases FindingCode = "overdue_leases" // nobody has reaped expired leases
 	FindingOverdueTicks  FindingCode = "overdue_ticks"  // nobody has fired a due tick
 	FindingUnhandledKind FindingCode = "unhandled_kind" // workers have no handler for some messages
+
+	// FindingNoProgress means that a processing message has had no new checkpoint
+	// or progress for MaxWait, while others wait for its key, its ID or a slot of
+	// its group. A group counts only if that is true of all of its slots.
+	FindingNoProgress FindingCode = "no_progress"
+
+	// FindingLongPause means that timed pauses of a queue or group have held ready
+	// messages for MaxWait: one that is longer than 25 hours, or several without
+	// an ack in between.
+	FindingLongPause FindingCode = "long_pause"
 
 	// FindingDamagedPayload means that claims have failed messages for a damaged
 	// payload or checkpoint, and that nobody has reprocessed or purged them.
@@ -33,6 +43,7 @@ const (
 	FindingReplicas      FindingCode = "too_few_replicas" // writes cannot be confirmed
 	FindingAsyncReplicas FindingCode = "async_replicas"   // the primary has replicas, but writes wait for none
 	FindingNoSentinel    FindingCode = "no_sentinel"      // the primary works, but no Sentinel answers
+	FindingWriteDenied   FindingCode = "write_denied"     // the server denies this user commands that changes need
 	FindingUnavailable   FindingCode = "unavailable"      // the store cannot be read
 )
 

@@ -12,9 +12,10 @@ type HealthOptions struct {
 	Queues []string
 
 	// MaxWait is how long due work may wait for a worker. Ready messages are a
-	// warning after this time, and an expired lease, a due tick or a kind without
-	// a handler is a problem. Raise it if workers run only now and then. At most
-	// 100 years. Zero: 5 minutes.
+	// warning after this time, and so is a message that holds up others without
+	// a new checkpoint or progress. An expired lease, a due tick or a kind without
+	// a handler is then a problem. Raise it if workers run only now and then. At
+	// most 100 years. Zero: 5 minutes.
 	MaxWait time.Duration
 }
 

@@ -90,6 +90,7 @@
 //	group QUEUE NAME⇥               every group
 //	turn QUEUE RANK TURN⇥NAME       groups with a ready message that may be claimed
 //	hold QUEUE TIME RANK TURN⇥NAME  those that are held until a time
+//	paused QUEUE TIME⇥NAME          groups with a ready message and an endless or renewed pause
 //	drained TIME QUEUE⇥NAME         groups that expire
 //	queue REVISION⇥QUEUE            every queue, by its last change
 //

@@ -20,7 +20,7 @@ var luaFiles embed.FS
 const (
 	sharedFiles      = `record index tables keys slot schedule lease enqueue claim settle checkpoint`
 	rareSharedFiles  = `meta note failed reap remove outcome unique limit group list history`
-	rarePrivateFiles = `cancel flow expire turn pause periodic clock status blocker facts
+	rarePrivateFiles = `cancel flow expire turn pause periodic clock status blocker facts stuck
 		retain finished migrate check transfer salvage`
 	privateFiles = `wake store_change`
 )

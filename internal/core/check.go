@@ -96,8 +96,10 @@ func (tx *Tx) Check() error {
 			}
 			countsOf(name).Periodic++
 		case Group:
-			if key := groupIndexKey(name, rest, r); key != "" {
-				balance[name] += hash(key, rest)
+			for _, key := range []string{groupIndexKey(name, rest, r), pausedIndexKey(name, rest, r)} {
+				if key != "" {
+					balance[name] += hash(key, rest)
+				}
 			}
 			balance[name] -= groupHash(rest, r)
 			countsOf(name).Held += r.held()

@@ -34,6 +34,7 @@ func (tx *Tx) saveCheckpoint(r queue.Receipt, checkpoint []byte) error {
 		x.EarlierFailures = running.failures() - 1
 		x.Snoozes = 0
 	})
+	m.Lease = m.Lease.advanced(tx.Now)
 	q.putSlot(r.ID, s, Slot{s.Pending, m})
 	return nil
 }

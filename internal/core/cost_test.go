@@ -3,7 +3,9 @@ package core
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -103,4 +105,71 @@ func TestFailuresAreFoundWithoutAScan(t *testing.T) {
 		touchesAtMost(byID, "Purge by ID", f.Purge(ctx, queue.Ref{Queue: "q", ID: "same"}))
 	}
 	f.equal(f.counts().Failed, int64(0))
+}
+
+// The stuck groups are the last by name, age and turn.
+func TestHealthFindsStuckGroupsWithoutAScan(t *testing.T) {
+	const n = 1000
+	f := newFixture(t)
+	f.is(f.Configure(ctx, "q", queue.ConfigureOptions{GroupConcurrency: new(1)}), nil)
+	put := func(id any, group string) {
+		m := message(id, "", 0)
+		m.Group = group
+		must(f.Enqueue(ctx, "q", m))
+	}
+	pause := func(group string, length time.Duration) {
+		f.is(f.Pause(ctx, "q", queue.PauseOptions{Group: group, For: length}), nil)
+	}
+	for i := range n {
+		put(fmt.Sprint("backlog", i), "backlog")
+		put(i, fmt.Sprint("resting", i))
+		pause(fmt.Sprint("resting", i), time.Hour)
+		pause(fmt.Sprint("idle", i), 0)
+	}
+	for _, group := range []string{"x-hung", "y-paused", "z-renewed"} {
+		put(group+"1", group)
+		put(group+"2", group)
+	}
+	must(f.Load(ctx, "q", "x-hung1", queue.LoadOptions{Lease: time.Hour}))
+	pause("y-paused", 0)
+	pause("z-renewed", time.Minute)
+	f.advance(10 * time.Minute)
+	pause("z-renewed", 2*time.Hour)
+	f.is(f.Ack(ctx, f.load("backlog0")), nil)
+
+	f.maxTouched = 0
+	findings := must(f.Health(ctx, queue.HealthOptions{})).Findings
+	f.equal(len(findings), 3)
+	for i, group := range []string{"z-renewed", "x-hung", "y-paused"} {
+		if !strings.Contains(findings[i].Detail, group) {
+			t.Errorf("%+v does not name %s", findings[i], group)
+		}
+	}
+	if f.maxTouched > 3*sampleSize {
+		t.Errorf("one read touched %d records", f.maxTouched)
+	}
+}
+
+// Release 0.1.0 stored no time with a pause.
+func TestHealthFindsAPauseWithoutATime(t *testing.T) {
+	f := newFixture(t)
+	m := message("a", "", 0)
+	m.Group = "g"
+	must(f.Enqueue(ctx, "q", m))
+	f.is(f.Pause(ctx, "q", queue.PauseOptions{Group: "g"}), nil)
+	f.is(f.write(func(tx *Tx) error {
+		g := tx.queue("q").group("g")
+		g.Pauses = PauseSeries{}
+		tx.queue("q").writeGroup("g", g)
+		return nil
+	}), nil)
+	f.equal(len(must(f.Health(ctx, queue.HealthOptions{})).Findings), 0)
+	f.advance(time.Hour)
+	for _, id := range []string{"b", "c"} { // before and after the group is stored again
+		findings := must(f.Health(ctx, queue.HealthOptions{})).Findings
+		f.equal(len(findings), 1)
+		f.equal(findings[0].Code, queue.FindingPaused)
+		m.ID = id
+		must(f.Enqueue(ctx, "q", m))
+	}
 }

@@ -80,6 +80,8 @@
 //	blocker.go         why a pending message waits
 //	facts.go           what Health reads
 //	findings.go        what Health concludes from that
+//	stuck.go           what Health reads about a stuck group or key
+//	stuck_findings.go  what Health concludes from those
 //	health_engine.go   findings that engines add, such as low space
 //	check.go           verifying that records and indexes agree
 //

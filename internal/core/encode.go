@@ -76,6 +76,7 @@ func (e *encoder) lease(l *Lease) {
 	e.optionalString(`"progress":`, l.Progress)
 	e.uint(`"fence":`, l.Fence)
 	e.optionalInt(`"since":`, l.ClaimedAt)
+	e.optionalInt(`"advanced":`, l.AdvancedAt)
 	e.endObject()
 	e.raw(`,`)
 }

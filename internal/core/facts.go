@@ -35,7 +35,8 @@ type QueueFacts struct {
 	WaitingSince int64 // the ready messages have seen no claim since then
 	RateLimited  bool
 	GroupsHeld   bool   // every ready message waits for its group
-	HoldEnds     bool   // some group is held until a known time
+	HasPauses    bool   // pauseFacts may find something
+	HasHolders   bool   // holderFacts may find something
 	OverdueSince int64  // the earliest end of an expired lease
 	LeaseAhead   string // ID of a message that was leased while the clock was ahead
 	LeasedAt     int64  // when that lease was last renewed
@@ -87,11 +88,16 @@ func (q *queueTx) facts() QueueFacts {
 	if ended := q.Pause.Until; ended <= q.tx.Now.Millis() {
 		out.WaitingSince = max(out.WaitingSince, ended)
 	}
+	// The wait for a worker begins when the rate allows the next claim.
+	if _, refill := q.Settings.queueLimit().allowance(0, q.Window, q.WaitingSince); refill <= q.tx.Now.Millis() {
+		out.WaitingSince = max(out.WaitingSince, refill)
+	}
 	q.tx.promoted = 0
 	out.Status = q.status()
 	q.refreshGroups(0)
 	out.GroupsHeld = q.Counts.Held > 0 && out.Status.Ready == uint64(q.Counts.Held)
-	out.HoldEnds = q.nextHoldEnd() != 0
+	out.HasPauses = out.Status.Ready > 0 && (q.Counts.Grouped > 0 || q.Pause.tooLong() || q.Pauses.RenewedUntil != 0)
+	out.HasHolders = out.Status.Processing > 0 && out.Status.Blocked+uint64(q.Counts.Held) > 0
 	_, refill := q.allowance()
 	out.RateLimited = refill != 0
 	if out.Status.Processing > 0 {

@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -70,8 +71,12 @@ func (j judge) tick(t DueTick) {
 	})
 }
 
-func (j judge) queue(q QueueFacts) {
-	j.waiting(q)
+func (j judge) queue(q QueueFacts, pauses []PauseFacts, holders []HolderFacts) {
+	indefinite, long := j.pauses(q.Name, pauses)
+	j.waiting(q, slices.ContainsFunc(long, func(o obstacle) bool { return o.ofQueue }))
+	j.addObstacles(queue.FindingPaused, q.Name, indefinite) // unless the whole queue is paused
+	j.addObstacles(queue.FindingLongPause, q.Name, long)
+	j.addObstacles(queue.FindingNoProgress, q.Name, j.holders(q.Name, holders))
 	j.leases(q)
 	j.damaged(q)
 	if limit := q.Status.Settings.MaxPending; limit > 0 && q.Status.Pending >= uint64(limit) {
@@ -102,7 +107,7 @@ func (j judge) damaged(q QueueFacts) {
 	if q.Damaged == 0 {
 		return
 	}
-	selection := " --damaged --queue " + q.Name
+	selection := " " + q.Name + " --damaged"
 	j.Add(queue.Finding{
 		Code: queue.FindingDamagedPayload, Severity: queue.Problem, Queue: q.Name,
 		Detail: counted(q.Damaged, "message") + " failed because of a missing or damaged payload or checkpoint",
@@ -112,8 +117,9 @@ func (j judge) damaged(q QueueFacts) {
 	})
 }
 
-// waiting reports ready messages that nobody claims.
-func (j judge) waiting(q QueueFacts) {
+// waiting reports ready messages that nobody claims. longPause says that the
+// queue's pause has a finding already.
+func (j judge) waiting(q QueueFacts, longPause bool) {
 	s := q.Status
 	f := queue.Finding{Severity: queue.Warning, Queue: q.Name}
 	if s.Importing {
@@ -134,6 +140,8 @@ func (j judge) waiting(q QueueFacts) {
 		waited = fmt.Sprintf("%s and no claim for %s", counted(s.Ready, "ready message"), seconds(j.age(q.WaitingSince)))
 	}
 	switch limit := uint64(s.Settings.Concurrency); {
+	case s.Paused && longPause:
+		return
 	case s.Paused:
 		f.Code = queue.FindingPaused
 		f.Detail = waited + "; the queue is paused"
@@ -141,16 +149,8 @@ func (j judge) waiting(q QueueFacts) {
 			f.Detail += " until " + timeText(s.PausedUntil.UnixMilli())
 		}
 		f.Remedy = "resume it: holdfast resume " + q.Name
-	case q.GroupsHeld && q.HoldEnds:
-		return // a pause or a rate limit is working, and has a known end
-	case q.GroupsHeld && s.Processing == 0:
-		f.Code = queue.FindingPaused
-		f.Detail = waited + "; their groups are paused"
-		f.Remedy = "resume the groups that this lists as paused: holdfast groups " + q.Name
 	case q.GroupsHeld:
-		f.Code = queue.FindingLimited
-		f.Detail = waited + "; their groups are paused or at their concurrency limit"
-		f.Remedy = "resume them, or check what is taking so long: holdfast groups " + q.Name
+		return // judge.pauses and judge.holders report the groups that are stuck
 	case limit > 0 && s.Processing >= limit:
 		f.Code = queue.FindingLimited
 		f.Detail = fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)

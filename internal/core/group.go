@@ -12,10 +12,11 @@ import (
 // Group is the record of a group. It exists while the group has a live message,
 // a pause or claims in its rate window. turn.go explains how claims use it.
 type Group struct {
-	Turn   uint64     `json:"turn,omitzero"`   // the lowest is served first
-	Paused bool       `json:"paused,omitzero"` // until it is resumed
-	Pause  TimedPause `json:"pause,omitzero"`
-	Window *[]Claims  `json:"window,omitzero"` // recent claims, if groups have a rate limit
+	Turn   uint64      `json:"turn,omitzero"`   // the lowest is served first
+	Paused bool        `json:"paused,omitzero"` // until it is resumed
+	Pause  TimedPause  `json:"pause,omitzero"`
+	Pauses PauseSeries `json:"pauses,omitzero"`
+	Window *[]Claims   `json:"window,omitzero"` // recent claims, if groups have a rate limit
 
 	Pending    int64 `json:"pending,omitzero"` // including Ready
 	Ready      int64 `json:"ready,omitzero"`
@@ -43,6 +44,9 @@ type Groups struct {
 
 func (g Group) live() int64 { return g.Pending + g.Processing }
 
+// endless reports whether the group has a pause that only a resume will end soon.
+func (g Group) endless() bool { return g.Paused || g.Pause.tooLong() }
+
 // held returns the number of ready messages that claims skip.
 func (g Group) held() int64 {
 	if g.HeldUntil == 0 {
@@ -69,7 +73,7 @@ func (g *Group) add(name string, s Slot, n int64) {
 
 func (g Group) valid() bool {
 	switch {
-	case g == Group{} || g.Turn > MaxNumber || g.Pause.At > g.Pause.Until:
+	case g == Group{} || g.Turn > MaxNumber || g.Pause.At > g.Pause.Until || !g.Pauses.valid():
 		return false
 	case g.Ready > g.Pending || g.Priority > rules.MaxPriority || g.HeldUntil > Indefinitely:
 		return false
@@ -85,13 +89,22 @@ func (q *queueTx) group(name string) Group {
 // resolveGroup returns the group that an index entry points to.
 func (q *queueTx) resolveGroup(e indexEntry) Group {
 	g := q.group(e.id)
-	if groupIndexKey(q.name, e.id, g) != e.key {
+	if groupIndexKey(q.name, e.id, g) != e.key && pausedIndexKey(q.name, e.id, g) != e.key {
 		abortIf(inconsistent("index entry %q does not match group %q", e.key, e.id))
 	}
 	return g
 }
 
-// groupIndexKey returns the key of a group's only index entry, or "" if it has none.
+// pausedIndexKey returns the key of a group in pausedIndex, or "" if it has none.
+func pausedIndexKey(queueName, name string, g Group) string {
+	if g.Ready == 0 || g.Pauses.Since == 0 || !g.endless() && g.Pauses.RenewedUntil == 0 {
+		return ""
+	}
+	return prefix(pausedIndex, queueName) + number(g.Pauses.Since) + " " + name
+}
+
+// groupIndexKey returns the key of a group in turnIndex, holdIndex or
+// drainedIndex, or "" if it is in none of them.
 func groupIndexKey(queueName, name string, g Group) string {
 	switch {
 	case g.Ready == 0:
@@ -146,6 +159,10 @@ func (q *queueTx) putGroup(name string, g Group) {
 	} else {
 		q.reviewIfSetBack(g.Pause.At, g.Pause.Until-g.Pause.At)
 	}
+	untimed := g.endless() && g.Pauses.Since == 0 // release 0.1.0 stored the pause
+	if untimed {
+		g.Pauses.Since = max(1, g.Pause.At)
+	}
 	var windowEnd int64
 	if window := limit.current(g.Window, now); window == nil {
 		g.Window = nil
@@ -158,6 +175,9 @@ func (q *queueTx) putGroup(name string, g Group) {
 	if g.Ready > 0 {
 		_, m := q.resolve(q.firstMember(name))
 		g.Priority = int64(m.meta().Priority)
+		if untimed || g.Pauses.Since != 0 && q.group(name).Ready == 0 { // until now the pauses held nothing
+			g.Pauses.Since = max(g.Pauses.Since, min(now, m.dueFrom()))
+		}
 	}
 	g.HeldUntil = q.heldUntil(g)
 	g.Expires = 0
@@ -175,6 +195,7 @@ func (q *queueTx) writeGroup(name string, g Group) {
 	old := q.group(name)
 	set(q.tx, prefix(groupTable, q.name)+name, old, g)
 	q.tx.moveEntry(groupIndexKey(q.name, name, old), groupIndexKey(q.name, name, g), name)
+	q.tx.moveEntry(pausedIndexKey(q.name, name, old), pausedIndexKey(q.name, name, g), name)
 	q.Counts.Held += g.held() - old.held()
 	q.Extended = q.Extended || g != Group{}
 }

@@ -56,6 +56,7 @@ const (
 
 	turnIndex    = "turn"    // QUEUE RANK TURN NAME: groups with a ready message that may be claimed
 	holdIndex    = "hold"    // QUEUE TIME RANK TURN NAME: those that are held until a time
+	pausedIndex  = "paused"  // QUEUE TIME NAME: groups with a ready message and an endless or renewed pause, by Pauses.Since
 	drainedIndex = "drained" // TIME QUEUE NAME: groups that expire
 )
 

@@ -20,6 +20,17 @@ type Lease struct {
 	Progress     string `json:"progress,omitzero"` // JSON text
 	Fence        uint64 `json:"fence"`
 	ClaimedAt    int64  `json:"since,omitzero"`
+	AdvancedAt   int64  `json:"advanced,omitzero"` // when the checkpoint or Progress last changed
+}
+
+// advancedAt returns the time of the claim, or of the last new checkpoint or
+// progress since then.
+func (l *Lease) advancedAt() int64 { return cmp.Or(l.AdvancedAt, l.ClaimedAt) }
+
+// advanced returns a copy of l that records a new checkpoint or progress.
+func (l Lease) advanced(now Instant) *Lease {
+	l.AdvancedAt = now.Millis()
+	return &l
 }
 
 func (tx *Tx) newLease(o queue.LoadOptions) *Lease {

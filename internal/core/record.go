@@ -21,6 +21,7 @@ type Queue struct {
 	Counters  queue.Counters `json:"counters"`
 	Paused    bool           `json:"paused,omitzero"` // until it is resumed
 	Pause     TimedPause     `json:"pause,omitzero"`
+	Pauses    PauseSeries    `json:"pauses,omitzero"` // timed ones only
 	Cursor    string         `json:"cursor,omitzero"`
 	Groups    Groups         `json:"groups,omitzero"`
 	Namespace string         `json:"namespace,omitzero"` // for messages that fail from now on
@@ -229,7 +230,7 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 	case createdKey:
 		return decode(unmarshal, func(at int64) bool { return at > 0 })
 	case copyKey, importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex,
-		groupedIndex, memberIndex, holdIndex, drainedIndex,
+		groupedIndex, memberIndex, holdIndex, pausedIndex, drainedIndex,
 		priorityIndex, unhandledIndex, delayIndex, notAfterIndex, expiryIndex, endedIndex, recentIndex, tickIndex, planIndex:
 		return decode(unmarshal, func(name string) bool { return name != "" })
 	}
@@ -255,7 +256,7 @@ func (q Queue) valid() bool {
 	if q.Removal != "" && removals[q.Removal] == nil {
 		return false
 	}
-	if q.Pause.At < 0 || q.Pause.At > q.Pause.Until {
+	if q.Pause.At < 0 || q.Pause.At > q.Pause.Until || !q.Pauses.valid() {
 		return false
 	}
 	return max(q.Next, q.Groups.LastTurn) <= MaxNumber && validate.Settings(q.Settings.public()) == nil

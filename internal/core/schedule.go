@@ -84,9 +84,12 @@ func (q *queueTx) nextDue() *Message {
 	return nil
 }
 
+// dueFrom returns the time from which m has been due.
+func (m *Message) dueFrom() int64 { return max(m.EnqueuedAt, m.NotBefore) }
+
 // dueAfter reports whether m came due later than the scheduled message other.
 func (m *Message) dueAfter(other *Message) bool {
-	at := max(m.EnqueuedAt, m.NotBefore)
+	at := m.dueFrom()
 	return at > other.NotBefore || at == other.NotBefore && m.Seq > other.Seq
 }
 

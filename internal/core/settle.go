@@ -47,6 +47,7 @@ func (tx *Tx) ack(r queue.Receipt, result []byte) error {
 	if err != nil {
 		return err
 	}
+	q.endPauseSeries(s.Claimed.meta().Group)
 	q.finish(r.ID, s, s.Claimed, &q.Counters.Completed, OutcomeNote{State: queue.Completed, Result: string(result)})
 	tx.acked = r.Generation
 	return nil
@@ -173,6 +174,10 @@ func (tx *Tx) extend(r queue.Receipt, length time.Duration, progress []byte) (ou
 	m := unreaped(*s.Claimed)
 	m.Lease = lease.renewed(tx.Now, length)
 	m.Lease.Progress = cmp.Or(string(progress), m.Lease.Progress)
+	// A time in the future, from a clock that was ahead, would hide a hang.
+	if m.Lease.Progress != lease.Progress || lease.advancedAt() > tx.Now.Millis()+clockTolerance {
+		m.Lease = m.Lease.advanced(tx.Now)
+	}
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})
 	return queue.Applied{Deadline: optionalTime(m.Lease.Deadline), Cancelling: m.meta().Cancelled}, nil
 }

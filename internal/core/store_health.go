@@ -79,10 +79,52 @@ func (r *Report) examine(ctx context.Context, s *Client, status StatusFunc, o qu
 			return err
 		}
 		for _, q := range queues {
-			j.queue(q)
+			pauses, err := s.readPauses(ctx, q)
+			if err != nil {
+				return err
+			}
+			holders, err := s.readHolders(ctx, q, j.Now-millis(j.maxWait))
+			if err != nil {
+				return err
+			}
+			j.queue(q, pauses, holders)
 		}
 	}
 	return r.explainUnclaimed(ctx, s)
+}
+
+func (s *Client) readPauses(ctx context.Context, q QueueFacts) ([]PauseFacts, error) {
+	if !q.HasPauses {
+		return nil, nil
+	}
+	return read(ctx, s, nil, call("pauseFacts", q.Name), func(tx *Tx) ([]PauseFacts, error) {
+		return tx.queue(q.Name).pauseFacts(), nil
+	})
+}
+
+// maxHolderReads limits a health check to the oldest 10,000 messages that a
+// queue has in processing.
+const maxHolderReads = 10000 / holdersPerRead
+
+func (s *Client) readHolders(ctx context.Context, q QueueFacts, idleSince int64) (list []HolderFacts, _ error) {
+	if !q.HasHolders {
+		return nil, nil
+	}
+	var from uint64
+	for range maxHolderReads {
+		page, err := read(ctx, s, nil, call("holderFacts", q.Name, from, idleSince), func(tx *Tx) (HolderPage, error) {
+			return tx.queue(q.Name).holderFacts(from, idleSince), nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, page.Holders...)
+		if page.Next == 0 {
+			break
+		}
+		from = page.Next
+	}
+	return list, nil
 }
 
 // maxExplained limits the payloads that one health check reads.

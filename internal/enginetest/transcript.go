@@ -40,7 +40,7 @@ var sentinels = []error{
 // engineFindings lists the findings that do not follow from a store's records.
 var engineFindings = []queue.FindingCode{
 	queue.FindingLowSpace, queue.FindingStuckLock, queue.FindingNeedsRecovery, queue.FindingReplicas,
-	queue.FindingAsyncReplicas, queue.FindingNoSentinel,
+	queue.FindingAsyncReplicas, queue.FindingNoSentinel, queue.FindingWriteDenied,
 }
 
 // generationInName matches the second part of the failed name ID~GENERATION.

@@ -40,6 +40,7 @@ func (b *builder) queue(name string) *queueBuilder {
 	q.Counts = core.Counts{}
 	q.Paused = true
 	q.Pause = core.TimedPause{}
+	q.Pauses = core.PauseSeries{}
 	q.Import = core.OpenImport{}
 	q.Removal = ""
 	q.Groups.Review = ""
@@ -99,7 +100,7 @@ func (b *builder) keepOtherRecords() {
 		case core.Queue:
 			b.queue(name)
 		case core.Group:
-			b.queue(name).groups[rest] = core.Group{Turn: r.Turn, Paused: r.Paused, Pause: r.Pause, Window: r.Window, Expires: r.Expires}
+			b.queue(name).groups[rest] = core.Group{Turn: r.Turn, Paused: r.Paused, Pause: r.Pause, Pauses: r.Pauses, Window: r.Window, Expires: r.Expires}
 		case core.UniqueNote:
 			if r.Expires != 0 && !b.isUnknown(key) { // a doubtful window could swallow new work
 				b.notes[key] = r

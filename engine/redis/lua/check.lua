@@ -105,6 +105,7 @@ local function checkGroup(key, queue, name)
   checkIndexed(q:index('group'), name .. '\t')
   local x, member = q:groupIndexKey(name, g)
   if x then checkIndexed(x, member) end
+  if pausedMember(name, g) then checkIndexed(q:index('paused'), pausedMember(name, g)) end
   check(g.Ready == members:count(LAST) and g.Ready <= g.Pending and g.Processing >= 0, 'wrong counts in', key)
   local priority = g.Ready > 0 and select(2, q:resolve(q:firstMember(name))).Meta.Priority or 0
   check(q.Extended and g.Turn <= q.Groups.LastTurn and g.Priority == priority, 'wrong turn or priority in', key)
@@ -190,7 +191,7 @@ local function checkEntry(key)
     tx.resolveFinished(kind == 'ended' and name or '', e)
   elseif kind == 'group' then
     if e.id ~= '' or not get(groupRecord, prefix .. e.key) then mismatch(e) end
-  elseif kind == 'turn' or kind == 'hold' then
+  elseif kind == 'turn' or kind == 'hold' or kind == 'paused' then
     tx.queue(name):resolveGroup(e)
   elseif kind == 'drained' then
     queueOf(e):resolveGroup(e)

@@ -39,5 +39,6 @@ function tx.saveCheckpoint(r, data)
   -- count, even if a reap has come before the save.
   local running = unreaped(m)
   m.Meta.UncountedExpiries, m.Meta.EarlierFailures, m.Meta.Snoozes = running.Expiries, failures(running) - 1, nil
+  m.Lease = advanced(m.Lease)
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
 end

@@ -1,4 +1,3 @@
-local CLOCK_TOLERANCE = 60000
 local SAMPLE_SIZE = 100
 
 local function timeOf(e)
@@ -61,11 +60,14 @@ function Queue:facts()
     if due and (out.WaitingSince < due or out.WaitingSince > tx.now) then out.WaitingSince = due end
   end
   if self.Pause.Until <= tx.now then out.WaitingSince = max(out.WaitingSince, self.Pause.Until) end
+  local _, refill = tx.allowance(self.Settings, 0, self.Window, self.WaitingSince)
+  if refill and refill <= tx.now then out.WaitingSince = max(out.WaitingSince, refill) end
   tx.promoted = 0
   out.Status = self:status()
   self:refreshGroups(0)
   out.GroupsHeld = n.held > 0 and out.Status.Ready == n.held
-  out.HoldEnds = self:nextHoldEnd() ~= nil
+  out.HasPauses = out.Status.Ready > 0 and (n.grouped > 0 or tx.tooLong(self.Pause) or self.Pauses.RenewedUntil ~= 0)
+  out.HasHolders = out.Status.Processing > 0 and out.Status.Blocked + n.held > 0
   out.RateLimited = select(2, self:allowance()) ~= nil
   if out.Status.Processing > 0 then self:addLeaseFacts(out) end
   if out.Status.Pending > 0 then self:addUnhandledFacts(out) end

@@ -2,18 +2,22 @@ local INDEFINITELY = MAX_MILLIS + 1
 
 local NO_GROUP = {
   Turn = 0, Paused = false, Pause = NO_PAUSE, Window = false, Pending = 0, Ready = 0, Processing = 0,
-  Priority = 0, HeldUntil = 0, Expires = 0,
+  Priority = 0, HeldUntil = 0, Expires = 0, Pauses = NO_PAUSES,
 }
 
 local groupRecord = {
   encode = function(g)
-    return {g.Turn, g.Paused, g.Pause.At, g.Pause.Until, g.Window, g.Pending, g.Ready, g.Processing, g.Priority, g.HeldUntil, g.Expires}
+    return {
+      g.Turn, g.Paused, g.Pause.At, g.Pause.Until, g.Window, g.Pending, g.Ready, g.Processing, g.Priority, g.HeldUntil, g.Expires,
+      g.Pauses.Since, g.Pauses.RenewedUntil,
+    }
   end,
   decode = function(a)
-    assert(#a == 11)
+    assert(#a == 11 or #a == 13) -- release 0.1.0 wrote 11
     return {
       Turn = a[1], Paused = a[2], Pause = {At = a[3], Until = a[4]}, Window = a[5], Pending = a[6], Ready = a[7],
       Processing = a[8], Priority = a[9], HeldUntil = a[10], Expires = a[11],
+      Pauses = a[12] and {Since = a[12], RenewedUntil = a[13]} or NO_PAUSES,
     }
   end,
 }
@@ -26,8 +30,15 @@ function Queue:memberIndex(name)
   return index('member ' .. self.name .. ' ' .. name .. '\t')
 end
 
--- groupIndexKey returns the Index and the member of a group's only entry besides
--- that by name, or nil.
+-- pausedMember returns the member of a group in the index paused, or nil.
+local function pausedMember(name, g)
+  if g.Ready > 0 and g.Pauses.Since ~= 0 and (tx.endless(g) or g.Pauses.RenewedUntil ~= 0) then
+    return number(g.Pauses.Since) .. '\t' .. name
+  end
+end
+
+-- groupIndexKey returns the Index and the member of a group in turn, hold or
+-- drained, or nil.
 function Queue:groupIndexKey(name, g)
   if g.Ready == 0 and g.Expires > 0 then return index('drained '), timeKey(g.Expires, self.name, name) end
   if g.Ready == 0 or g.HeldUntil == INDEFINITELY then return nil end
@@ -39,6 +50,7 @@ end
 function Queue:resolveGroup(e)
   local g = self:group(e.id)
   local x, member = self:groupIndexKey(e.id, g)
+  if e.index == self:index('paused') then x, member = e.index, pausedMember(e.id, g) end
   if x ~= e.index or member ~= e.member then mismatch(e) end
   return g
 end
@@ -85,6 +97,8 @@ function Queue:putGroup(name, g)
   else
     g.Pause = NO_PAUSE
   end
+  local untimed = tx.endless(g) and g.Pauses.Since == 0
+  if untimed then g.Pauses = {Since = max(1, g.Pause.At), RenewedUntil = 0} end
   local window = tx.currentWindow(limit, g.Window)
   if window[1] then
     windowEnd = window[#window].At + limit.Per
@@ -95,6 +109,9 @@ function Queue:putGroup(name, g)
   if g.Ready > 0 then
     local _, m = self:resolve(self:firstMember(name))
     g.Priority = m.Meta.Priority or 0
+    if untimed or g.Pauses.Since ~= 0 and self:group(name).Ready == 0 then
+      g.Pauses = with(g.Pauses, {Since = max(g.Pauses.Since, min(tx.now, max(m.EnqueuedAt, m.NotBefore)))})
+    end
   end
   g.HeldUntil = self:heldUntil(g)
   if g.Pending + g.Processing == 0 and not g.Paused then
@@ -128,6 +145,11 @@ function Queue:writeGroup(name, g)
   if oldIndex ~= x or oldMember ~= member then
     if oldIndex then oldIndex:set(oldMember, false) end
     if x then x:set(member, true) end
+  end
+  local wasPaused, paused = pausedMember(name, old), pausedMember(name, g)
+  if wasPaused ~= paused then
+    if wasPaused then self:index('paused'):set(wasPaused, false) end
+    if paused then self:index('paused'):set(paused, true) end
   end
   self.Counts.held = self.Counts.held + held(g) - held(old)
   self.Extended, self.touched = true, true

@@ -9,10 +9,23 @@ function tx.newLease(o)
   }
 end
 
+local CLOCK_TOLERANCE = 60000
+
+local function advancedAt(l)
+  return (l.AdvancedAt or 0) ~= 0 and l.AdvancedAt or l.ClaimedAt
+end
+
+local function advanced(l)
+  local copy = {}
+  for field, value in pairs(l) do copy[field] = value end
+  copy.AdvancedAt = tx.now
+  return copy
+end
+
 local function renewed(l, length, progress)
   return {
     Deadline = tx.after(length), RenewedAt = tx.now, Held = l.Held, Label = l.Label, Fence = l.Fence, Nonce = l.Nonce,
-    ClaimedAt = l.ClaimedAt, Progress = progress ~= '' and progress or l.Progress,
+    ClaimedAt = l.ClaimedAt, Progress = progress ~= '' and progress or l.Progress, AdvancedAt = l.AdvancedAt,
   }
 end
 

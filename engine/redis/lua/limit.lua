@@ -41,10 +41,11 @@ function Queue:groupLimit()
   return {Concurrency = s.GroupConcurrency, Rate = s.GroupRate, Per = s.GroupPer}
 end
 
-function tx.currentWindow(limit, window)
-  local list, per = {}, limit.Per or 0
+-- The time defaults to tx.now, also in allowance.
+function tx.currentWindow(limit, window, time)
+  local list, per, at = {}, limit.Per or 0, time or tx.now
   for _, c in ipairs(window or NONE) do
-    if tx.now - per < c.At and c.At <= tx.now + min(per, MAX_STEP_BACK) then list[#list + 1] = c end
+    if at - per < c.At and c.At <= at + min(per, MAX_STEP_BACK) then list[#list + 1] = c end
   end
   return list
 end
@@ -67,10 +68,10 @@ end
 
 -- allowance returns how many messages a claim may take now. If only the rate
 -- makes that none, it also returns when it allows one again.
-function tx.allowance(limit, processing, window)
+function tx.allowance(limit, processing, window, time)
   local free, left = tx.freeSlots(limit, processing), limit.Rate
   if free == 0 or not left then return free end
-  local list = tx.currentWindow(limit, window)
+  local list = tx.currentWindow(limit, window, time)
   for i = #list, 1, -1 do
     left = left - list[i].Count
     if left <= 0 then return 0, list[i].At + limit.Per end

@@ -38,7 +38,8 @@ local function encodeMessage(m)
   return {
     m.Generation, m.Seq, m.State, m.Payload ~= m.Generation and m.Payload, m.Size,
     m.EnqueuedAt, m.NotBefore, m.Key, m.Attempts, m.Uncounted, m.Expiries, m.LastError, m.Returned, m.DelayedAt,
-    l and {l.Deadline, l.RenewedAt, l.Held, l.Label, l.Fence, l.Nonce, l.ClaimedAt, l.Progress} or m.Meta and false, m.Meta,
+    l and {l.Deadline, l.RenewedAt, l.Held, l.Label, l.Fence, l.Nonce, l.ClaimedAt, l.Progress or l.AdvancedAt and false, l.AdvancedAt}
+      or m.Meta and false, m.Meta,
   }
 end
 
@@ -51,7 +52,7 @@ local function decodeMessage(a)
     Uncounted = a[10], Expiries = a[11], LastError = a[12], Returned = a[13], DelayedAt = a[14],
     Lease = l and {
       Deadline = l[1], RenewedAt = l[2], Held = l[3], Label = l[4], Fence = l[5], Nonce = l[6],
-      ClaimedAt = l[7], Progress = l[8],
+      ClaimedAt = l[7], Progress = l[8] or nil, AdvancedAt = l[9],
     } or nil,
     Meta = a[16],
   }
@@ -94,12 +95,13 @@ local EMPTY_QUEUE = {0, 0, false, '', '', '', '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 
 
 local NO_GROUPS = {LastTurn = 0, UngroupedTurn = 0, Review = '', ReviewBefore = 0}
 local NO_PAUSE = {At = 0, Until = 0}
+local NO_PAUSES = {Since = 0, RenewedUntil = 0}
 
 local queueRecord = {
   encode = checkTable,
   decode = function(a)
     local extra = #checkTable(a) - #EMPTY_QUEUE
-    return assert(extra == 0 or extra == 16 or extra == 17) and a
+    return assert(extra == 0 or extra == 16 or extra == 17 or extra == 19) and a
   end,
 }
 
@@ -118,6 +120,7 @@ local function encodeQueue(q)
     a[38], a[39], a[40], a[41], a[42] = n.grouped, n.held, q.Groups.LastTurn, q.Groups.UngroupedTurn, q.Groups.ReviewBefore
     a[43] = n.retainedBytes
     if n.damaged ~= 0 then a[44] = n.damaged end
+    if q.Pauses.Since ~= 0 then a[44], a[45], a[46] = n.damaged, q.Pauses.Since, q.Pauses.RenewedUntil end
   end
   return a
 end
@@ -127,6 +130,7 @@ local function decodeQueue(a)
     Revision = a[1], Next = a[2], Paused = a[3], Cursor = a[4], Namespace = a[6], Removal = a[7],
     WaitingSince = a[25], Extended = a[31] or false, Settings = a[32] or NONE, Window = a[33] or false,
     Pause = a[35] and {At = a[34], Until = a[35]} or NO_PAUSE,
+    Pauses = a[45] and {Since = a[45], RenewedUntil = a[46]} or NO_PAUSES,
     Groups = a[40] and {LastTurn = a[40], UngroupedTurn = a[41], Review = a[5], ReviewBefore = a[42]} or NO_GROUPS,
     Counts = {
       ready = a[8], scheduled = a[9], blocked = a[10], processing = a[11], failed = a[12],

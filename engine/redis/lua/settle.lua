@@ -36,6 +36,7 @@ end
 
 function tx.ack(r, result)
   local q, s = tx.claimed(r)
+  if q.Extended then q:endPauseSeries(s.Claimed.Meta and s.Claimed.Meta.Group) end
   q:finish(r.ID, s, s.Claimed, 'Completed', q.Extended and {State = 'completed', Result = result})
   tx.acked = r.Generation
 end
@@ -95,7 +96,9 @@ function tx.extend(r, length, progress)
     refuse('stale', r, r.Attempt, 'reaped, and its group is at its concurrency limit')
   end
   local m = unreaped(s.Claimed)
-  m.Lease = renewed(m.Lease, length, progress)
+  local old = m.Lease
+  m.Lease = renewed(old, length, progress)
+  if m.Lease.Progress ~= old.Progress or advancedAt(old) > tx.now + CLOCK_TOLERANCE then m.Lease = advanced(m.Lease) end
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
   return {Deadline = m.Lease.Deadline, Cancelling = m.Meta and m.Meta.Cancelled}
 end

@@ -29,10 +29,11 @@ function Queue:changed()
   if self.deleted then return self.stored end
   if self.touched then return true end
   local before = self.stored or EMPTY_QUEUE
-  for i, value in ipairs(encodeQueue(self)) do
+  local now = encodeQueue(self)
+  for i, value in ipairs(now) do
     if value ~= before[i] then return true end
   end
-  return false
+  return #now ~= #before
 end
 
 -- save stores the queue if it changed, moves it to the end of the queue index

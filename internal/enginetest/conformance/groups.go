@@ -334,15 +334,16 @@ func groupHealth(s *fixture) {
 	s.putGrouped("a1 a2 b1 b2 p1")
 	ds := s.claim(mail, queue.ClaimOptions{Max: 9, Lease: queue.NoDeadline})
 	s.ack(ds[0].Receipt)
+	const stuck = "warning no_progress mail, warning paused mail" // b1 and p
 	s.Advance(rules.DefaultMaxWait)
-	s.wantFindings("")
+	s.wantFindings(stuck)
 	s.Advance(rules.DefaultMaxWait)
-	s.wantFindings("") // the wait of a2 starts now
+	s.wantFindings(stuck) // the wait of a2 starts now
 	s.Advance(rules.DefaultMaxWait)
-	s.wantFindings("warning unclaimed mail")
+	s.wantFindings(stuck + ", warning unclaimed mail")
 	s.ack(s.take(mail, "a2").Receipt)
 	s.Advance(rules.DefaultMaxWait)
-	s.wantFindings("warning limited mail")
+	s.wantFindings(stuck)
 	s.ack(ds[1].Receipt)
 	s.ack(s.take(mail, "b2").Receipt)
 	s.Advance(rules.DefaultMaxWait)

@@ -16,6 +16,14 @@ var healthCases = []testCase{
 	{"overdue leases", healthLeases},
 	{"overdue ticks", healthTicks},
 	{"unhandled kinds", healthUnhandled},
+	{"a paused group beside a busy one", healthPausedGroup},
+	{"a pause that ends too late", healthLatePause},
+	{"a pause that every attempt renews", healthRenewedPause},
+	{"the first message of a key hangs", healthHungKey},
+	{"the slots of a group hang", healthHungSlots},
+	{"a hang behind many long jobs", healthHangAmongMany},
+	{"a backlog that drains under a rate", healthDraining},
+	{"stuck since the clock was ahead", healthStuckWrongClock},
 	{"options", healthOptions},
 	{"blockers of a message", blockersOfMessage},
 	{"blockers of a queue", blockersOfQueue},
@@ -66,7 +74,7 @@ func healthWaitStart(s *fixture) {
 	r := s.claim(mail, queue.ClaimOptions{Lease: year})[0].Receipt
 	s.put(desk, "later", s.after(time.Hour))
 	s.Advance(time.Hour)
-	s.wantFindings("")
+	s.wantFindings("warning no_progress mail")
 	s.ack(r)
 	s.wantFindings("")
 	s.Advance(rules.DefaultMaxWait)

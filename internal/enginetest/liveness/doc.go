@@ -4,11 +4,12 @@
 //
 // [Run] starts real workers, a supervisor and a producer in a testing/synctest
 // bubble. A seed chooses their options, the features that the producer uses, and
-// the faults. It then goes through three phases:
+// the faults. It then goes through four phases:
 //
 //  1. Faults come and go and overlap (faults.go).
 //  2. Some faults become permanent (permanent.go), and work keeps arriving.
 //  3. No more work arrives, and commits and log lines are counted (quiet.go).
+//  4. Some groups and keys of a busy queue get stuck (stuck.go).
 //
 // The assertions compare the store with a ledger of what was enqueued, claimed
 // and settled (ledger.go). They are listed in report.go.

@@ -32,10 +32,16 @@ func (s *sim) banGroup(r dice) {
 func (p *producer) leaveGroupPause() {
 	p.pauseGroup(queue.PauseOptions{Group: stoppedGroup})
 	p.groupStopped = true
+	j := p.newJob(mainQueue, time.Second, 0)
+	j.message.Group = stoppedGroup
+	j.witness = true
+	p.enqueue(j)
 }
 
 func (s *sim) explainGroupPause(j *job, b queue.Blocker) (time.Duration, string) {
 	switch {
+	case j.message.Group == renewingGroup:
+		return s.explainDelay(b.Until, s.clock.now().Add(renewedPause))
 	case j.queue != mainQueue:
 	case j.message.Group == stoppedGroup && s.groupStopped:
 		return indefinitely, ""

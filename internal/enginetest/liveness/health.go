@@ -58,6 +58,7 @@ func (s *sim) checkHealth() {
 			s.violate(ruleUnclean, aboutHealth, "%+v", f)
 		}
 	}
+	s.checkNamesStuckParts(health)
 	for want, required := range expected {
 		named := slices.ContainsFunc(health.Findings, func(f queue.Finding) bool { return want == finding{f.Code, f.Queue} })
 		if required && !named {
@@ -73,6 +74,9 @@ func (s *sim) expectedFindings() expectation {
 	aged := s.storeFault != clockIn1970 && !s.storeFault.isOutage()
 	if s.paused {
 		e.add(queue.FindingPaused, pausedQueue, aged && !s.clock.repeats(maxWait))
+	}
+	for _, part := range s.stuck {
+		e.add(part.code, tenantQueue, true)
 	}
 	for _, name := range allQueues {
 		if s.unconsumed(name) || s.storeFault.isOutage() || s.storeFault == diskFull {
@@ -122,8 +126,13 @@ func (s *sim) expectJobFindings(e expectation, j *job, aged bool) {
 	if j.message.Kind != "" && j.claim != nil {
 		e.add(queue.FindingUnhandledKind, j.queue, aged && j.claim.unhandled && j.message.Kind == orphanKind)
 	}
+	// Pauses that the faults began may have followed each other without an ack.
+	if j.queue == pausedQueue || j.queue == mainQueue && j.message.Group == bannedGroup {
+		e.add(queue.FindingLongPause, j.queue, false)
+	}
 	if s.storeFault.isOutage() {
 		e.add(queue.FindingClock, j.queue, false)
+		e.add(queue.FindingNoProgress, j.queue, false)
 		if s.groupStopped && j.queue == mainQueue && j.message.Group == stoppedGroup {
 			e.add(queue.FindingPaused, j.queue, false)
 		}
@@ -151,16 +160,16 @@ func (s *sim) expectReadyFindings(e expectation, j *job, aged bool) {
 	if s.atConcurrencyLimit(j.queue) {
 		e.add(queue.FindingLimited, j.queue, false)
 	}
-	if _, objection := s.explainGroupConcurrency(j); objection == "" {
-		e.add(queue.FindingLimited, j.queue, false)
-	}
-	if j.message.Group == stoppedGroup { // reported once no other message is ready
-		e.add(queue.FindingPaused, j.queue, false)
-		e.add(queue.FindingLimited, j.queue, false)
+	if s.groupStopped && j.queue == mainQueue && j.message.Group == stoppedGroup {
+		e.add(queue.FindingPaused, j.queue, aged && j.witness && !s.clock.repeats(maxWait))
 	}
 }
 
 func (s *sim) expectLeaseFindings(e expectation, j *job, stored queue.Entry, aged bool) {
+	// No handler of the other queues takes that long, but a dead worker's lease may.
+	if attempt := stored.History[len(stored.History)-1]; j.queue != tenantQueue && s.clock.now().Sub(attempt.StartedAt) >= maxWait {
+		e.add(queue.FindingNoProgress, j.queue, false)
+	}
 	switch left := stored.Deadline.Sub(s.clock.now()); {
 	case stored.Overdue:
 		e.add(queue.FindingOverdueLeases, j.queue, aged && -left > maxWait)

@@ -30,6 +30,8 @@ type job struct {
 	followUp  *job
 	oversized bool // followUp does not fit in any call
 
+	reportsEvery time.Duration // the time between two values of its progress; zero: it has none
+
 	ignoresCancel bool // the handler takes its full time
 	witness       bool // it shows a permanent fault, so nobody cancels it
 
@@ -104,11 +106,7 @@ func (s *sim) attempt(ctx context.Context, p *process, m *worker.Job[json.RawMes
 		ctx = context.WithoutCancel(ctx)
 	}
 	s.unlocked(func() {
-		select {
-		case <-time.After(takes):
-		case <-ctx.Done():
-		case <-p.ctx.Done():
-		}
+		work(ctx, p, m, takes, j.reportsEvery)
 		p.proceed()
 	})
 	stepErr := s.takeSteps(ctx, p, j)
@@ -143,6 +141,8 @@ func (s *sim) attempt(ctx context.Context, p *process, m *worker.Job[json.RawMes
 			return worker.Sleep(ctx, "sleep", delay)
 		}
 		return worker.Snooze(delay)
+	case j.message.Group == renewingGroup:
+		return worker.PauseGroup(renewedPause)
 	case j.pause > 0:
 		length := j.pause
 		j.pause = 0
@@ -151,6 +151,24 @@ func (s *sim) attempt(ctx context.Context, p *process, m *worker.Job[json.RawMes
 		m.OnAck(queue.EnqueueChange{Queue: j.followUp.queue, Message: j.followUp.message})
 	}
 	return nil
+}
+
+// work returns when the time has passed, or ctx or p has ended.
+func work(ctx context.Context, p *process, m *worker.Job[json.RawMessage], takes, reportsEvery time.Duration) {
+	done := time.After(takes)
+	report := time.Tick(reportsEvery) // nil for zero
+	for {
+		select {
+		case at := <-report:
+			_ = m.SetProgress(at) // a time is a valid value
+		case <-done:
+			return
+		case <-ctx.Done():
+			return
+		case <-p.ctx.Done():
+			return
+		}
+	}
 }
 
 // takeSteps runs the steps of j. If j is going to crash, it stops after the first

@@ -45,6 +45,8 @@ func TestDetectsFaults(t *testing.T) {
 		{writesHeartbeats, ruleCommits, "commits in"},
 		{collectsWithoutPause, ruleLogs, "lines in"},
 		{hidesFindings, ruleUnnamed, "want"},
+		{overlooksHangs, ruleUnnamed, "no_progress"},
+		{dropsProgress, ruleUnclean, ""},
 		{inventsFinding, ruleUnclean, "low_space"},
 		{writesInHealth, ruleReadOnly, "changed"},
 	} {
@@ -83,6 +85,8 @@ const (
 	writesHeartbeats      bug = "writes heartbeats"
 	collectsWithoutPause  bug = "collects without a pause"
 	hidesFindings         bug = "hides findings"
+	overlooksHangs        bug = "overlooks hangs"
+	dropsProgress         bug = "drops progress"
 	inventsFinding        bug = "invents a finding"
 	writesInHealth        bug = "writes in Health"
 )
@@ -170,6 +174,9 @@ func (m mutant) edit(change queue.Change) queue.Change {
 		if m.bug == shortensLeases && c.Receipt.Attempt == 1 {
 			c.Lease = time.Millisecond
 		}
+		if m.bug == dropsProgress {
+			c.Progress = nil
+		}
 		return c
 	}
 	return change
@@ -232,6 +239,8 @@ func (m mutant) Health(ctx context.Context, o queue.HealthOptions) (queue.Health
 	switch m.bug {
 	case hidesFindings:
 		h.Findings = nil
+	case overlooksHangs:
+		h.Findings = slices.DeleteFunc(h.Findings, func(f queue.Finding) bool { return f.Code == queue.FindingNoProgress })
 	case inventsFinding:
 		h.Findings = append(h.Findings, queue.Finding{Code: queue.FindingLowSpace, Remedy: "none"})
 	case writesInHealth:

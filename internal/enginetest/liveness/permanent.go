@@ -15,6 +15,7 @@ type permanentFaults struct {
 	diskTight    bool // only tightSpace is free for messages and garbage
 
 	storeFault storeFault
+	stuck      []stuckPart
 }
 
 // A storeFault affects every queue. A seed has at most one.

@@ -83,6 +83,7 @@ func (s *sim) run() {
 	s.checkHealth()
 	s.auditHistories()
 	s.checkBacklogOfTicks()
+	s.checkStuckParts(r)
 }
 
 func (s *sim) setUp(r dice) {

@@ -38,6 +38,18 @@ var faults = []struct {
 		f.enqueue(queue.Message{})
 		f.moveClock(time.Hour)
 	}, []string{"HoldfastWarning unclaimed"}},
+	{"group paused for years", onMemory, func(f *fixture) {
+		f.enqueue(queue.Message{Group: "g"})
+		check(f.t, f.store.Pause(f.t.Context(), "q", queue.PauseOptions{Group: "g", For: 50 * 365 * 24 * time.Hour}))
+		f.moveClock(time.Hour)
+	}, []string{"HoldfastWarning long_pause"}},
+	{"hung key", onMemory, func(f *fixture) {
+		f.enqueue(queue.Message{ID: "head", Key: "k"})
+		f.enqueue(queue.Message{Key: "k"})
+		_, err := f.store.Load(f.t.Context(), "q", "head", queue.LoadOptions{Lease: 24 * time.Hour})
+		check(f.t, err)
+		f.moveClock(time.Hour)
+	}, []string{"HoldfastWarning no_progress"}},
 	{"overdue lease", onMemory, func(f *fixture) {
 		f.claimed(queue.Message{})
 		f.moveClock(time.Hour)

@@ -20,6 +20,7 @@ func (r *groupRow) columns(list []column) []column {
 		{"queue", &r.queue}, {"name", &r.name}, {"pending", &r.Pending}, {"ready", &r.Ready}, {"processing", &r.Processing},
 		{"paused", &r.Paused}, {"paused_at", &r.Pause.At}, {"paused_until", &r.Pause.Until}, {"rate_window", &r.window},
 		{"turn", &r.Turn}, {"priority_rank", &r.priorityRank}, {"held_until", &r.HeldUntil}, {"expires", &r.Expires},
+		{"pauses_since", &r.Pauses.Since}, {"renewed_until", &r.Pauses.RenewedUntil},
 	}...)
 }
 

@@ -56,6 +56,8 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 	switch {
 	case from < r.start:
 		return r.start, nil
+	case s.header.Version < r.since:
+		return r.end, nil
 	case from == copyKey:
 		if s.header.copying != "" {
 			add(copyKey, s.header.copying)

@@ -16,6 +16,7 @@ type keyRange struct {
 	value       string // the column that an index entry points to
 	load, count string
 	loadFrom    string // load without its SELECT list
+	since       int64  // the schema version that added it; in earlier ones it is empty
 }
 
 // These records are columns of the header.
@@ -47,6 +48,7 @@ var ranges = []keyRange{
 	index("notafter", "holdfast_messages INDEXED BY holdfast_by_not_after WHERE not_after <> 0 AND", number("not_after"), word("queue"), number("seq")),
 	primary("note", notes, word("queue"), word("name")),
 	index("origin", "holdfast_failed INDEXED BY holdfast_failed_by_queue WHERE", word("queue"), word("namespace"), word("name")),
+	pausedGroups(),
 	primary("periodic", periodic, word("queue"), word("name")),
 	byTime("plan", "holdfast_periodic INDEXED BY holdfast_periodic_by_plan WHERE planned_at <> 0 AND", "planned_at"),
 	index("priority", "holdfast_messages INDEXED BY holdfast_by_priority WHERE prioritized = 1 AND", word("queue"), number("priority_rank"), number("seq")),
@@ -95,6 +97,14 @@ func byOutcome(name, sqlIndex string, fields ...field) keyRange {
 func groupIndex(name, source string, first ...field) keyRange {
 	fields := slices.Concat([]field{word("queue")}, first, []field{number("priority_rank"), number("turn"), text("name")})
 	return newRange(name, "holdfast_groups INDEXED BY "+source+" AND", "name", nil, fields)
+}
+
+func pausedGroups() keyRange {
+	const source = "holdfast_groups INDEXED BY holdfast_groups_by_pause WHERE ready > 0 AND pauses_since <> 0" +
+		" AND (paused <> 0 OR paused_until - paused_at > 90000000 OR renewed_until <> 0) AND"
+	r := newRange("paused", source, "name", nil, []field{word("queue"), number("pauses_since"), text("name")})
+	r.since = 6
+	return r
 }
 
 func primary(name string, t *table, fields ...field) keyRange {

@@ -102,6 +102,7 @@ func (r *queueRow) columns(list []column) []column {
 		{"total_reaped", &c.Reaped}, {"total_failed", &c.Failed}, {"total_reprocessed", &c.Reprocessed},
 		{"total_cleared", &c.Cleared}, {"total_purged", &c.Purged}, {"total_damaged", &c.Damaged},
 		{"paused_at", &r.Pause.At}, {"paused_until", &r.Pause.Until},
+		{"pauses_since", &r.Pauses.Since}, {"renewed_until", &r.Pauses.RenewedUntil},
 		{"expiring", &n.Expiring}, {"total_expired", &c.Expired}, {"max_pending", &s.MaxPending},
 		{"waiting_since", &r.WaitingSince}, {"live_bytes", &n.Bytes}, {"failed_bytes", &n.FailedBytes},
 		{"retained_bytes", &n.RetainedBytes}, {"damaged", &n.Damaged},
@@ -195,7 +196,7 @@ func (r *liveRow) columns(list []column) []column {
 		{"returned", &r.Returned}, {"fence", &l.Fence}, {"deadline", &l.Deadline},
 		{"label", &l.Label}, {"holder", &l.Holder}, {"boot_id", &l.BootID}, {"lease_end", &r.leaseEnd},
 		{"progress", &l.Progress}, {"prioritized", &r.prioritized}, {"priority_rank", &r.priorityRank},
-		{"delayed_at", &r.DelayedAt}, {"renewed_at", &l.RenewedAt},
+		{"delayed_at", &r.DelayedAt}, {"renewed_at", &l.RenewedAt}, {"advanced_at", &l.AdvancedAt},
 		{"claimed_at", &l.ClaimedAt}, {"not_after", &r.notAfter}, {"group_name", &r.group}, {"grouped", &r.grouped},
 	}...)
 }

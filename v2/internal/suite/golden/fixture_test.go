@@ -182,6 +182,13 @@ func (f fixture) fillLimits() {
 	check(f.Pause(ctx, "limited", queue.PauseOptions{Group: "paused"}))
 	f.add("limited", queue.Message{ID: "resting", Group: "resting"})
 	check(f.Pause(ctx, "limited", queue.PauseOptions{Group: "resting", For: 4 * time.Hour}))
+
+	f.add("renewed", queue.Message{ID: "held", Group: "held"})
+	for range 2 {
+		f.clock.advance(time.Second)
+		check(f.Pause(ctx, "renewed", queue.PauseOptions{For: time.Second}))
+		check(f.Pause(ctx, "renewed", queue.PauseOptions{Group: "held", For: time.Second}))
+	}
 }
 
 func (f fixture) fillSchedules() {
