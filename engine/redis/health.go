@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"example.com/holdfast/engine/redis/internal/conn"
 	"example.com/holdfast/internal/core"
@@ -10,11 +11,12 @@ import (
 )
 
 // Health implements queue.Store. It adds the findings too_few_replicas,
-// async_replicas, no_sentinel and low_space, and reports a server that refuses
-// changes as unavailable.
+// async_replicas, no_sentinel, write_denied and low_space, and reports a server
+// that refuses or pauses changes as unavailable.
 //
 // It uses a connection of its own, and gives up on the server after about three
-// seconds. A replica counts as missing once it has been silent for three seconds.
+// seconds. A replica counts as missing if it does not confirm a notification in
+// that time. In a cluster, a write of a key that expires takes the place of that.
 func (s operations) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
 	report, err := s.examine(ctx, o)
 	if err != nil {
@@ -43,13 +45,7 @@ func (s operations) addServer(ctx context.Context, report *core.Report, o queue.
 	}
 	addReplicas(report, server)
 	addFailoverRisks(report, server)
-	if server.DiskError != "" {
-		report.Add(queue.Finding{
-			Code: queue.FindingUnavailable, Severity: queue.Outage,
-			Detail: fmt.Sprintf("%s refuses changes because it cannot write to its disk: %s", server.Addr, server.DiskError),
-			Remedy: "free space on the server's disk, or correct the error in the server's log",
-		})
-	}
+	addRefusals(report, server)
 
 	memory := core.Supply{Free: server.MaxMemory - server.UsedMemory, Used: server.UsedMemory}
 	severity := queue.Warning
@@ -76,6 +72,30 @@ func (s operations) addServer(ctx context.Context, report *core.Report, o queue.
 	return nil
 }
 
+func addRefusals(report *core.Report, server conn.ServerState) {
+	if server.DiskError != "" {
+		report.Add(queue.Finding{
+			Code: queue.FindingUnavailable, Severity: queue.Outage,
+			Detail: fmt.Sprintf("%s refuses changes because it cannot write to its disk: %s", server.Addr, server.DiskError),
+			Remedy: "free space on the server's disk, or correct the error in the server's log",
+		})
+	}
+	if server.WritesPaused {
+		report.Add(queue.Finding{
+			Code: queue.FindingUnavailable, Severity: queue.Outage,
+			Detail: fmt.Sprintf("%s answers reads but makes changes wait, as it does after CLIENT PAUSE and during a failover", server.Addr),
+			Remedy: "wait for the failover to end; if there is none, send CLIENT UNPAUSE to that server",
+		})
+	}
+	if len(server.Denied) > 0 {
+		report.Add(queue.Finding{
+			Code: queue.FindingWriteDenied, Severity: queue.Warning,
+			Detail: fmt.Sprintf("%s does not let this user run %s, so changes with this URL fail", server.Addr, strings.Join(server.Denied, ", ")),
+			Remedy: fmt.Sprintf("unless the user is only meant to read, add +%s to its ACL rule", strings.Join(server.Denied, " +")),
+		})
+	}
+}
+
 func addReplicas(report *core.Report, server conn.ServerState) {
 	f := queue.Finding{Code: queue.FindingReplicas, Severity: queue.Outage}
 	const repair = "restart, continue or replace the missing replicas; or accept weaker durability and lower "
@@ -84,6 +104,10 @@ func addReplicas(report *core.Report, server conn.ServerState) {
 		f.Detail = fmt.Sprintf("the URL sets replicas=%d, so every change waits, but %s has %d connected, of which %d are in sync and respond",
 			server.Required, server.Addr, server.Connected, server.Responding)
 		f.Remedy = repair + "replicas in every client's URL"
+	case server.Unconfirmed != nil:
+		f.Detail = fmt.Sprintf("every change waits, because only %v", server.Unconfirmed)
+		f.Remedy = "on each replica, check appendonly and the disk, and end a pause with CLIENT UNPAUSE; " +
+			"or accept weaker durability and lower replicas in every client's URL"
 	case server.LacksReplicas:
 		f.Detail = fmt.Sprintf("%s refuses changes because it has fewer good replicas than its min-replicas-to-write", server.Addr)
 		f.Remedy = repair + "min-replicas-to-write"

@@ -4,6 +4,7 @@ package redis
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -75,6 +76,74 @@ func TestReplicatedHealth(t *testing.T) {
 	f.awaitHealth("outage too_few_replicas")
 }
 
+// INFO on the primary shows these replicas as healthy.
+func TestReplicatedHealthOfReplicaThatBlocksChanges(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ fault, remedy []string }{
+		"no append-only file": {[]string{"CONFIG", "SET", "appendonly", "no"}, []string{"CONFIG", "SET", "appendonly", "yes"}},
+		"paused":              {[]string{"CLIENT", "PAUSE", "600000", "WRITE"}, []string{"CLIENT", "UNPAUSE"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := &fixture{t: t, server: redistest.Start(t, redistest.Options{})}
+			replica := f.server.StartReplicas(t, 1)[0]
+			var err error
+			f.Store, err = Create(t.Context(), f.server.URL("s")+"&replicas=1&timeout=2m", nil)
+			f.is(err, nil)
+			defer f.Close()
+			unchanged := f.noWrites()
+			replica.Must(t, c.fault...)
+			f.awaitHealth("outage too_few_replicas")
+			replica.Must(t, c.remedy...)
+			f.awaitHealth()
+			unchanged()
+			f.update(put("q", "a"))
+		})
+	}
+}
+
+func TestReplicatedHealthInCluster(t *testing.T) {
+	testrun.NeedFull(t, "starts several servers")
+	t.Parallel()
+	g := redistest.StartCluster(t, redistest.Options{})
+	f := &fixture{t: t, server: g.Nodes[0]}
+	var err error
+	f.Store, err = Create(t.Context(), g.URL("s")+"&timeout=2m", nil)
+	f.is(err, nil)
+	defer f.Close()
+	f.awaitHealth()
+	g.Nodes[1].Must(t, "CONFIG", "SET", "appendonly", "no")
+	f.awaitHealth("outage too_few_replicas")
+}
+
+func TestHealthOfUserWhoCannotWrite(t *testing.T) {
+	f := newFixture(t, startServer(t))
+	f.do("ACL", "SETUSER", "default", "-@write")
+	f.wantHealth("add +set +hset +hdel +zadd +zrem to", "warning write_denied")
+	f.do("ACL", "SETUSER", "default", "+set", "+hset", "+hdel", "+zadd")
+	f.wantHealth("add +zrem to", "warning write_denied")
+	f.do("ACL", "SETUSER", "default", "+zrem")
+	f.wantHealth("")
+	f.is(f.Ack(t.Context(), f.lease("a")), nil)
+	f.do("ACL", "SETUSER", "default", "+@all")
+}
+
+// The health command reports this error of Open when its own time is up.
+func TestDeadlineNamesTheServersReply(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, startServer(t))
+	defer f.server.Kill()
+	defer f.Close()
+	f.do("CONFIG", "SET", "busy-reply-threshold", "1")
+	go f.server.Do("EVAL", "while true do end", "0") // ends with the server
+	redistest.Await(t, "an error that names BUSY", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		_, err := f.Status(ctx, queue.StatusOptions{})
+		return errors.Is(err, context.DeadlineExceeded) && strings.Contains(err.Error(), "BUSY")
+	})
+}
+
 func TestReplicatedHealthWarnsIfNoReplicaIsRequired(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, redistest.Start(t, redistest.Options{}))
@@ -142,6 +211,7 @@ func TestHealthOfUnusableServer(t *testing.T) {
 		"killed":  {"refused", func(f *fixture) { f.server.Kill() }},
 		"stopped": {"", func(f *fixture) { f.is(syscall.Kill(f.server.PID(), syscall.SIGSTOP), nil) }},
 		"replica": {"is a replica", func(f *fixture) { f.do("REPLICAOF", "127.0.0.1", "1") }},
+		"paused":  {"answers reads", func(f *fixture) { f.do("CLIENT", "PAUSE", "600000", "WRITE") }},
 		"busy": {"BUSY", func(f *fixture) {
 			f.do("CONFIG", "SET", "busy-reply-threshold", "1")
 			go f.server.Do("EVAL", "while true do end", "0") // ends with the server

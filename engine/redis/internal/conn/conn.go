@@ -127,10 +127,14 @@ func (c *Conn) retry(ctx context.Context, attempt func(*session) error) error {
 	defer c.active.Done()
 
 	start := time.Now()
+	var refusal error // the server's reply to the last attempt that it answered
 	for delay := minBackoff; ctx.Err() == nil; delay = min(2*delay, maxBackoff) {
 		s, err := c.session(ctx)
 		if err == nil {
 			err = s.explain(attempt(s))
+		}
+		if code(err) != "" {
+			refusal = err
 		}
 		switch {
 		case err == nil:
@@ -138,7 +142,7 @@ func (c *Conn) retry(ctx context.Context, attempt func(*session) error) error {
 		case !transient(err):
 			return classify(err)
 		case ctx.Err() != nil:
-			return ctx.Err()
+			return gaveUp(ctx, refusal)
 		case c.ctx.Err() != nil:
 			return queue.ErrClosed
 		case s != nil && !stillPrimary(err):
@@ -152,5 +156,14 @@ func (c *Conn) retry(ctx context.Context, attempt func(*session) error) error {
 			return queue.ErrClosed
 		}
 	}
-	return ctx.Err()
+	return gaveUp(ctx, refusal)
+}
+
+// gaveUp returns the error of ctx. After a deadline it adds what the server has
+// answered meanwhile, if anything.
+func gaveUp(ctx context.Context, refusal error) error {
+	if refusal == nil || ctx.Err() != context.DeadlineExceeded {
+		return ctx.Err()
+	}
+	return fmt.Errorf("%w while the server answered: %v", ctx.Err(), refusal)
 }

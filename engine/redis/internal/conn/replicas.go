@@ -10,6 +10,9 @@ import (
 	"time"
 )
 
+// errConfirming is part of the error for too few replicas that confirm in time.
+var errConfirming = errors.New("are confirming changes")
+
 // confirm waits until the configured replicas have everything up to the
 // session's last write: fsynced, or with InMemory only received.
 func (c *Conn) confirm(ctx context.Context, s *session) error {
@@ -36,7 +39,7 @@ func (c *Conn) confirm(ctx context.Context, s *session) error {
 		return fmt.Errorf("waiting for the replicas of %s: %v", s.addr, err)
 	case got < int64(want):
 		// After a barrier the caller's change was never sent, so do not mention it.
-		return fmt.Errorf("%d of %d replicas of %s are confirming changes; each must %s", got, want, s.addr, need)
+		return fmt.Errorf("%d of %d replicas of %s %w; each must %s", got, want, s.addr, errConfirming, need)
 	}
 	s.replicated.Store(true)
 	return nil

@@ -33,7 +33,8 @@ its remedy. The check writes nothing and answers even if a writer is stuck.
   outage   the store cannot serve calls, or cannot be opened
 
 Exits with 3 on a problem or an outage, and otherwise with 0. If workers run
-only now and then, raise --max-wait.`,
+only now and then, or jobs that hold up others run for long without reporting
+progress, raise --max-wait.`,
 		Example: `  holdfast health
   holdfast health mail --max-wait 1h --strict`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -63,7 +64,7 @@ only now and then, raise --max-wait.`,
 
 // MaxWaitFlag adds --max-wait.
 func MaxWaitFlag(flags *pflag.FlagSet, d *time.Duration) {
-	flags.DurationVar(d, "max-wait", rules.DefaultMaxWait, "report due work that has waited this long for a worker")
+	flags.DurationVar(d, "max-wait", rules.DefaultMaxWait, "report due work that has waited this long")
 }
 
 // CheckMaxWait validates the value of --max-wait.
@@ -74,8 +75,8 @@ func CheckMaxWait(d time.Duration) error {
 	return nil
 }
 
-// checkHealth returns the store's report. A store that cannot be opened, or does
-// not answer in time, is an outage and not an error.
+// checkHealth returns the store's report. A store that cannot be opened, or
+// be read in time, is an outage and not an error.
 func checkHealth(ctx context.Context, sess *session.Session, o queue.HealthOptions) (wire.Health, queue.Severity, error) {
 	ctx, cancel := context.WithTimeout(ctx, SnapshotTimeout)
 	defer cancel()
@@ -93,7 +94,7 @@ func checkHealth(ctx context.Context, sess *session.Session, o queue.HealthOptio
 	case clierr.Interrupted(err), clierr.KindOf(err).Exit == clierr.ExitUsage:
 		return wire.Health{}, 0, err
 	case clierr.TimedOut(err):
-		err = clierr.With(fmt.Errorf("no answer in %s", SnapshotTimeout), clierr.Details{Advice: "check the store's disk or server"})
+		err = clierr.With(fmt.Errorf("the check did not finish in %s: %v", SnapshotTimeout, err), clierr.Details{Advice: "check the store's disk or server"})
 	}
 	h.Findings = []queue.Finding{sess.Outage(err)}
 	return wire.HealthOf(h, ""), queue.Outage, nil

@@ -48,7 +48,7 @@ func TakeSnapshot(ctx context.Context, sess *session.Session, queues []string, w
 		return v.list(ctx, s, whole)
 	})
 	if !sess.IsFile() && clierr.TimedOut(err) {
-		err = fmt.Errorf("no answer in %s: %w", SnapshotTimeout, queue.ErrUnavailable)
+		err = fmt.Errorf("%w: no status in %s: %v", queue.ErrUnavailable, SnapshotTimeout, err)
 	}
 	if err != nil {
 		return nil, err
