@@ -58,6 +58,7 @@ Pass a pattern's ID to the --pattern flag of ls, reprocess or purge.`,
 		},
 	}
 	f.Add(cmd)
+	f.AddQueue(cmd)
 	return cmd
 }
 

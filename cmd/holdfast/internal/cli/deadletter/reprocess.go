@@ -86,6 +86,7 @@ type bulk struct {
 
 func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 	b.Add(cmd)
+	b.AddQueue(cmd)
 	inspect.GenerationFlag(cmd.Flags(), &b.generation)
 	cmd.Flags().BoolVar(&b.all, "all", false, "select all failed messages")
 	cmd.Args = cobra.ArbitraryArgs

@@ -60,9 +60,13 @@ func (f *FilterFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.match, "match", "", "only messages with `TEXT` in the ID, failed name, key or error, ignoring case")
 	cmd.Flags().StringVar(&f.pattern, "pattern", "", "only failed messages with the error pattern `ID` from \"holdfast failures\"")
 	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "only messages that failed because of a damaged payload or checkpoint")
-	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
 	cmd.Flags().StringVar(&f.failedName, "failed-name", "", "only failed messages that are kept under this `NAME`")
 	cmd.Flags().StringVar(&f.Namespace, "namespace", "", "only failed messages in this `NAMESPACE`")
+}
+
+// AddQueue defines --queue, which may take the place of the queue operand.
+func (f *FilterFlags) AddQueue(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
 }
 
 // Filters reports whether a flag other than --queue and --namespace is set.
