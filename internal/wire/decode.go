@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -20,8 +21,9 @@ import (
 
 // Decode decodes one JSON object into v, a pointer to a struct. It returns an
 // [Error] for an unknown, repeated or missing field at any depth, because
-// ignoring a misspelled option would change the call. A json.RawMessage gets a
-// copy of the exact bytes, which the store validates.
+// ignoring a misspelled option would change the call. For the same reason it
+// refuses null, and the values that [Field.CheckGiven] refuses. A json.RawMessage
+// gets a copy of the exact bytes, which the store validates.
 func Decode(text []byte, v any) error {
 	// The store accepts duplicate names and unpaired surrogates in payloads.
 	d := decoder{Decoder: jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))}
@@ -84,7 +86,7 @@ func (d *decoder) object(v reflect.Value) error {
 
 func (d *decoder) field(f Field, v reflect.Value) error {
 	switch {
-	case v.Kind() == reflect.Struct:
+	case v.Kind() == reflect.Struct && f.Type != reflect.TypeFor[time.Time]():
 		if err := d.object(v); err != nil {
 			return fmt.Errorf("%s: %w", f.JSON, err)
 		}
@@ -93,18 +95,43 @@ func (d *decoder) field(f Field, v reflect.Value) error {
 		return d.array(f.JSON, v)
 	}
 	text, err := d.ReadValue()
+	if err != nil {
+		return err
+	}
+	if f.Type == reflect.TypeFor[stdjson.RawMessage]() {
+		v.SetBytes(bytes.Clone(text))
+		return nil
+	}
+	// Replacing invalid UTF-8 would merge distinct keys, so a field must opt in.
+	err = json.Unmarshal(text, v.Addr().Interface(), jsontext.AllowInvalidUTF8(f.Tag.Get("lossy") == "true"))
 	switch {
 	case err != nil:
-		return err
-	case text.Kind() == 'n' && f.Tag.Get("null") == "false":
-		return errorf("%s must not be null", f.JSON)
-	case f.Type == reflect.TypeFor[stdjson.RawMessage]():
-		v.SetBytes(bytes.Clone(text))
-	// Replacing invalid UTF-8 would merge distinct keys, so a field must opt in.
-	case json.Unmarshal(text, v.Addr().Interface(), jsontext.AllowInvalidUTF8(f.Tag.Get("lossy") == "true")) != nil:
 		return errorf("%s must be %s", f.JSON, describe(f.Type))
+	case f.Output:
+		return nil
+	case text.Kind() == 'n':
+		return f.refuse("null")
+	case containsNull(text):
+		return errorf("%s must not contain null", f.JSON)
 	}
-	return nil
+	return f.CheckGiven(v)
+}
+
+// containsNull reports whether an array or object has a null at any depth.
+func containsNull(text jsontext.Value) bool {
+	if text.Kind() != '[' && text.Kind() != '{' {
+		return false
+	}
+	d := jsontext.NewDecoder(bytes.NewBuffer(text))
+	for {
+		t, err := d.ReadToken()
+		if err != nil {
+			return false
+		}
+		if t.Kind() == 'n' {
+			return true
+		}
+	}
 }
 
 func (d *decoder) array(name string, v reflect.Value) error {
@@ -148,7 +175,10 @@ func describe(t reflect.Type) string {
 	case reflect.Map:
 		return "an object with distinct names and UTF-8 strings as values"
 	case reflect.Struct:
-		return "an RFC 3339 time"
+		if t == reflect.TypeFor[time.Time]() {
+			return "an RFC 3339 time, such as 2030-01-31T08:00:00Z"
+		}
+		return "an object"
 	}
 	return "a 64-bit integer"
 }
@@ -157,7 +187,47 @@ func describe(t reflect.Type) string {
 type Field struct {
 	reflect.StructField
 	JSON     string // its name
-	Required bool
+	Required bool   // it has the tag required:"true"
+
+	// MayBeEmpty is set by the tag empty:"true", for a field in which the empty
+	// string has a meaning, and by lossy:"true", which marks free text.
+	MayBeEmpty bool
+
+	// Output is set by the tag output:"true". A request may have the field only so
+	// that a response can be sent back.
+	Output bool
+}
+
+// CheckGiven returns an [Error] if v, the value that a caller gave for f, cannot
+// be told from a missing one: an empty string, an empty list of strings or the
+// zero time. Such a value usually comes from an unset variable. Taking it for
+// "not set" would drop a filter, and so widen a purge.
+func (f Field) CheckGiven(v reflect.Value) error {
+	v = reflect.Indirect(v)
+	if v.Kind() == reflect.String && v.Len() == 0 && !f.MayBeEmpty {
+		return f.refuse("empty")
+	}
+	switch v := v.Interface().(type) {
+	case time.Time:
+		if v.IsZero() {
+			return f.refuse("the zero time")
+		}
+	case []string:
+		if len(v) == 0 {
+			return f.refuse("empty")
+		}
+		if slices.Contains(v, "") {
+			return errorf("%s must not contain an empty string", f.JSON)
+		}
+	}
+	return nil
+}
+
+func (f Field) refuse(what string) error {
+	if f.Required {
+		return errorf("%s must not be %s", f.JSON, what)
+	}
+	return errorf("%s must not be %s; give it a value or leave it out", f.JSON, what)
 }
 
 var fieldCache sync.Map // reflect.Type to []Field
@@ -170,7 +240,10 @@ func Fields(t reflect.Type) (fields []Field) {
 	for _, f := range reflect.VisibleFields(t) {
 		if !f.Anonymous {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-			fields = append(fields, Field{f, name, f.Tag.Get("required") == "true"})
+			has := func(tag string) bool { return f.Tag.Get(tag) == "true" }
+			fields = append(fields, Field{
+				StructField: f, JSON: name, Required: has("required"), MayBeEmpty: has("empty") || has("lossy"), Output: has("output"),
+			})
 		}
 	}
 	fieldCache.Store(t, fields)

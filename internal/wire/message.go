@@ -14,12 +14,12 @@ import (
 type Template struct {
 	ID          string            `json:"id,omitempty" doc:"default: a generated ID. Set it, with if_exists keep, to make an enqueue safe to repeat while the message is live"`
 	Payload     json.RawMessage   `json:"payload" required:"true" doc:"any JSON value"`
-	Key         string            `json:"key,omitempty" doc:"messages with the same key are delivered in order, one at a time"`
-	Group       string            `json:"group,omitempty" doc:"such as a tenant; groups take turns, and each can be paused and limited"`
+	Key         string            `json:"key,omitempty" empty:"true" doc:"messages with the same key are delivered in order, one at a time"`
+	Group       string            `json:"group,omitempty" empty:"true" doc:"such as a tenant; groups take turns, and each can be paused and limited"`
 	Priority    int               `json:"priority,omitempty" doc:"0 to 1,000; higher is claimed first"`
 	RetentionMS int64             `json:"retention_ms,omitempty" doc:"how long to keep the outcome; default: the queue's setting"`
 	TTLMS       int64             `json:"ttl_ms,omitempty" doc:"no attempt starts later than this long after the enqueue; the message then ends as expired"`
-	Kind        string            `json:"kind,omitempty" doc:"selects a handler"`
+	Kind        string            `json:"kind,omitempty" empty:"true" doc:"selects a handler"`
 	Headers     map[string]string `json:"headers,omitempty" doc:"at most 32, with 4 KiB in total"`
 }
 
@@ -128,17 +128,17 @@ func (f Flow) tree() (out queue.Flow, err error) {
 type Periodic struct {
 	Queue      string     `json:"queue" required:"true"`
 	Name       string     `json:"name" required:"true" doc:"unique in the queue"`
-	Cron       string     `json:"cron,omitempty" doc:"five fields, or a name such as @daily"`
-	Zone       string     `json:"zone,omitempty" doc:"IANA time zone; required with cron"`
+	Cron       string     `json:"cron,omitempty" example:"0 8 * * *" doc:"five fields, or a name such as @daily"`
+	Zone       string     `json:"zone,omitempty" example:"UTC" doc:"IANA time zone; required with cron"`
 	EveryMS    int64      `json:"every_ms,omitempty" doc:"instead of cron: the interval, at least 1,000"`
 	SkipMissed bool       `json:"skip_missed" doc:"drop missed ticks instead of running once for all of them"`
 	KeepAll    bool       `json:"keep_all" doc:"enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released, other than for a sleep"`
 	Message    Template   `json:"message" required:"true" doc:"the payload is limited to 16 KiB. If id is set, ticks are skipped while the previous message is live"`
-	Next       *time.Time `json:"next" doc:"the next tick; ignored in a request"`
-	Skipped    uint64     `json:"skipped" doc:"the ticks skipped because of the previous message; ignored in a request"`
+	Next       *time.Time `json:"next" output:"true" doc:"the next tick; ignored in a request"`
+	Skipped    uint64     `json:"skipped" output:"true" doc:"the ticks skipped because of the previous message; ignored in a request"`
 
-	LastRun     *time.Time `json:"last_run,omitempty" doc:"when the latest message was enqueued; ignored in a request"`
-	LastOutcome *Outcome   `json:"last_outcome,omitempty" doc:"of that message, without its result; unknown if it has ended and is not retained; ignored in a request"`
+	LastRun     *time.Time `json:"last_run,omitempty" output:"true" doc:"when the latest message was enqueued; ignored in a request"`
+	LastOutcome *Outcome   `json:"last_outcome,omitempty" output:"true" doc:"of that message, without its result; unknown if it has ended and is not retained; ignored in a request"`
 }
 
 // Value converts p. The store validates the result.

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { Ref, Schemas } from "./api.js";
 import { type Connection, dayMs, pause, pollGapMs, repeat, requestTimeoutMs } from "./connection.js";
 import { checkSize, HoldfastError } from "./errors.js";
-import { aBoolean, anInteger, anything, aString, aStringMap, aTime, type Checks, orNull } from "./options.js";
+import { aBoolean, anInteger, anything, aString, aStringMap, aTime, type Checks } from "./options.js";
 
 type Times = "not_before" | "not_after";
 
@@ -19,15 +19,15 @@ export const messageChecks: Checks<Message> = {
   id: aString,
   if_exists: aString,
   unique: aString,
-  unique_for_ms: orNull(anInteger),
+  unique_for_ms: anInteger,
   unique_forever: aBoolean,
   key: aString,
   group: aString,
   priority: anInteger,
   delay_ms: anInteger,
-  not_before: orNull(aTime),
+  not_before: aTime,
   ttl_ms: anInteger,
-  not_after: orNull(aTime),
+  not_after: aTime,
   retention_ms: anInteger,
   kind: aString,
   headers: aStringMap,
@@ -67,10 +67,10 @@ export async function enqueue(
   // This copy has strings for dates, and ignores later changes to the payload.
   const request: Schemas["EnqueueIn"] = JSON.parse(JSON.stringify({ ...message, queue }));
   checkSize("the message", request, maxRequestBytes);
-  const generatedID = message.id ? undefined : timeOrderedID();
-  request.id ||= generatedID;
+  const generatedID = message.id === undefined ? timeOrderedID() : undefined;
+  request.id ??= generatedID;
   const replaces = message.if_exists === "replace";
-  if (!message.unique && message.unique_for_ms === undefined && !message.unique_forever && !replaces) {
+  if (message.unique === undefined && message.unique_for_ms === undefined && !message.unique_forever && !replaces) {
     // An ID is free again after the ack. This key also covers the remaining retries.
     request.unique = randomUUID();
     request.unique_for_ms = connection.retryMs + 2 * requestTimeoutMs;

@@ -385,7 +385,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List or search messages, without their payloads. Finished ones come newest first. */
+        /** List or search messages, without their full payloads. Finished ones come newest first. */
         get: operations["messages"];
         put?: never;
         post?: never;
@@ -824,22 +824,22 @@ export interface components {
         };
         ConfigureIn: {
             /** @description the maximum number of messages processing at once; 0: no limit */
-            concurrency?: number | null;
+            concurrency?: number;
             /** @description like concurrency, for each group */
-            group_concurrency?: number | null;
+            group_concurrency?: number;
             /** @description required with a group_rate above 0 */
-            group_per_ms?: number | null;
+            group_per_ms?: number;
             /** @description like rate, for each group */
-            group_rate?: number | null;
+            group_rate?: number;
             /** @description the number of pending messages at which enqueues are refused; 0: no limit */
-            max_pending?: number | null;
+            max_pending?: number;
             /** @description required with a rate above 0 */
-            per_ms?: number | null;
+            per_ms?: number;
             queue: string;
             /** @description the most messages claimed in any period of per_ms. 0: no limit */
-            rate?: number | null;
+            rate?: number;
             /** @description how long outcomes are kept. 0: not at all */
-            retention_ms?: number | null;
+            retention_ms?: number;
         };
         Counters: {
             cancelled: number;
@@ -934,10 +934,16 @@ export interface components {
             key?: string;
             /** @description selects a handler */
             kind?: string;
-            /** @description instead of ttl_ms: the time from which no attempt starts */
-            not_after?: string | null;
-            /** @description the earliest time to deliver it */
-            not_before?: string | null;
+            /**
+             * Format: date-time
+             * @description instead of ttl_ms: the time from which no attempt starts
+             */
+            not_after?: string;
+            /**
+             * Format: date-time
+             * @description the earliest time to deliver it
+             */
+            not_before?: string;
             /** @description any JSON value */
             payload: unknown;
             /** @description 0 to 1,000; higher is claimed first */
@@ -950,7 +956,7 @@ export interface components {
             /** @description any text that identifies the work; held while the message is live and for unique_for_ms after its ack */
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
-            unique_for_ms?: number | null;
+            unique_for_ms?: number;
             /** @description instead of unique_for_ms: hold the key for 100 years after the ack, and also while the message is failed */
             unique_forever?: boolean;
         };
@@ -1081,6 +1087,8 @@ export interface components {
             last_failed_at: string;
             /** @description the error, with placeholders for the parts that vary */
             pattern: string;
+            /** @description with preview: the start of the example's payload */
+            payload_preview?: string;
             /** @description the count for each queue */
             queues: {
                 [key: string]: number;
@@ -1114,7 +1122,7 @@ export interface components {
         };
         FailedIn: {
             /** @description if set, the message must have this many attempts */
-            attempts?: number | null;
+            attempts?: number;
             /** @description default: the latest failure of the ID */
             generation?: string;
             id: string;
@@ -1170,10 +1178,16 @@ export interface components {
             key?: string;
             /** @description selects a handler */
             kind?: string;
-            /** @description instead of ttl_ms: the time from which no attempt starts */
-            not_after?: string | null;
-            /** @description the earliest time to deliver it */
-            not_before?: string | null;
+            /**
+             * Format: date-time
+             * @description instead of ttl_ms: the time from which no attempt starts
+             */
+            not_after?: string;
+            /**
+             * Format: date-time
+             * @description the earliest time to deliver it
+             */
+            not_before?: string;
             /** @description run the parent even if this child fails or is cancelled */
             optional?: boolean;
             /** @description any JSON value */
@@ -1189,7 +1203,7 @@ export interface components {
             /** @description any text that identifies the work; held while the message is live and for unique_for_ms after its ack */
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
-            unique_for_ms?: number | null;
+            unique_for_ms?: number;
             /** @description instead of unique_for_ms: hold the key for 100 years after the ack, and also while the message is failed */
             unique_forever?: boolean;
         };
@@ -1292,6 +1306,8 @@ export interface components {
             overdue: boolean;
             parent?: components["schemas"]["Ref"];
             payload_bytes: number;
+            /** @description with preview: the start of the payload */
+            payload_preview?: string;
             priority?: number;
             /** @description last reported by the running attempt */
             progress?: unknown;
@@ -1338,10 +1354,16 @@ export interface components {
             key?: string;
             /** @description selects a handler */
             kind?: string;
-            /** @description instead of ttl_ms: the time from which no attempt starts */
-            not_after?: string | null;
-            /** @description the earliest time to deliver it */
-            not_before?: string | null;
+            /**
+             * Format: date-time
+             * @description instead of ttl_ms: the time from which no attempt starts
+             */
+            not_after?: string;
+            /**
+             * Format: date-time
+             * @description the earliest time to deliver it
+             */
+            not_before?: string;
             /** @description any JSON value */
             payload: unknown;
             /** @description 0 to 1,000; higher is claimed first */
@@ -1353,7 +1375,7 @@ export interface components {
             /** @description any text that identifies the work; held while the message is live and for unique_for_ms after its ack */
             unique?: string;
             /** @description 0 frees the key at the ack; default: 24 hours */
-            unique_for_ms?: number | null;
+            unique_for_ms?: number;
             /** @description instead of unique_for_ms: hold the key for 100 years after the ack, and also while the message is failed */
             unique_forever?: boolean;
         };
@@ -1401,7 +1423,8 @@ export interface components {
             state: components["schemas"]["State"];
         };
         OutcomeIn: {
-            ended_at?: string | null;
+            /** Format: date-time */
+            ended_at?: string;
             /** @description why it failed, expired or was cancelled */
             error?: string;
             failed_name?: string;
@@ -1472,28 +1495,34 @@ export interface components {
             zone?: string;
         };
         PeriodicIn: {
-            /** @description five fields, or a name such as @daily */
+            /**
+             * @description five fields, or a name such as @daily
+             * @example 0 8 * * *
+             */
             cron?: string;
             /** @description instead of cron: the interval, at least 1,000 */
             every_ms?: number;
             /** @description enqueue every tick; by default a tick is skipped while the previous message is unclaimed or released, other than for a sleep */
             keep_all?: boolean;
             /** @description of that message, without its result; unknown if it has ended and is not retained; ignored in a request */
-            last_outcome?: components["schemas"]["OutcomeIn"] | null;
+            readonly last_outcome?: components["schemas"]["OutcomeIn"] | null;
             /** @description when the latest message was enqueued; ignored in a request */
-            last_run?: string | null;
+            readonly last_run?: string | null;
             /** @description the payload is limited to 16 KiB. If id is set, ticks are skipped while the previous message is live */
             message: components["schemas"]["TemplateIn"];
             /** @description unique in the queue */
             name: string;
             /** @description the next tick; ignored in a request */
-            next?: string | null;
+            readonly next?: string | null;
             queue: string;
             /** @description drop missed ticks instead of running once for all of them */
             skip_missed?: boolean;
             /** @description the ticks skipped because of the previous message; ignored in a request */
-            skipped?: number;
-            /** @description IANA time zone; required with cron */
+            readonly skipped?: number;
+            /**
+             * @description IANA time zone; required with cron
+             * @example UTC
+             */
             zone?: string;
         };
         PeriodicNameIn: {
@@ -1618,7 +1647,7 @@ export interface components {
         };
         ReprocessIn: {
             /** @description if set, the message must have this many attempts */
-            attempts?: number | null;
+            attempts?: number;
             /** @description delete the checkpoint, so that every step runs again */
             from_start?: boolean;
             /** @description default: the latest failure of the ID */
@@ -1635,7 +1664,7 @@ export interface components {
         };
         RetryIn: {
             /** @description the delay before the next attempt; default: a random delay of up to 2 s, doubling to 1 h with each failure since the checkpoint last changed */
-            delay_ms?: number | null;
+            delay_ms?: number;
             /** @description the error text; truncated to 1 KiB */
             error?: string;
             /** @description fail the message once this many attempts have failed since its checkpoint last changed, or 100 times as many in total; default: 20 */
@@ -1676,7 +1705,7 @@ export interface components {
             /** @description instead of a filter, the messages to select; those that no longer match are left out */
             messages?: components["schemas"]["FailedIn"][];
             /** @description only failed messages in this namespace; empty: the default namespace */
-            namespace?: string | null;
+            namespace?: string;
             /** @description only failed messages with the error pattern that has this ID in /v1/failures */
             pattern?: string;
             /** @description text to find in the ID, failed name, key or last error, ignoring case */
@@ -2405,9 +2434,11 @@ export interface operations {
                 /** @description only failed messages with exactly this failed name */
                 failed_name?: string;
                 /** @description only failed messages in this namespace; empty: the default namespace */
-                namespace?: string | null;
+                namespace?: string;
                 /** @description 1 to 1,000; default: 100 */
                 limit?: number;
+                /** @description add payload_preview to the first 100 results: up to 120 characters of each payload of at most 64 KiB */
+                preview?: boolean;
             };
             header?: never;
             path?: never;
@@ -2722,13 +2753,15 @@ export interface operations {
                 /** @description only failed messages with exactly this failed name */
                 failed_name?: string;
                 /** @description only failed messages in this namespace; empty: the default namespace */
-                namespace?: string | null;
+                namespace?: string;
                 /** @description pending, live and finished select several states; default: live and failed messages, or finished ones with since or until */
                 state?: components["schemas"]["StateFilter"];
                 /** @description the previous page's next */
                 after?: string;
                 /** @description 1 to 1,000; default: 100 */
                 limit?: number;
+                /** @description add payload_preview to the first 100 results: up to 120 characters of each payload of at most 64 KiB */
+                preview?: boolean;
             };
             header?: never;
             path?: never;

@@ -1,5 +1,5 @@
 // Checks of arguments. JavaScript would ignore a misspelled option, and JSON turns
-// NaN into null, which the server takes for "not set".
+// NaN into null, which hides the mistake from the server's error.
 
 import { inspect } from "node:util";
 
@@ -31,10 +31,6 @@ export const aStringMap = must(
 export function between(low: number, high: number): Check {
   const inRange = (value: number) => Number.isInteger(value) && value >= low && value <= high;
   return must(`an integer from ${low} to ${high}`, (value) => inRange(value as number));
-}
-
-export function orNull(check: Check): Check {
-  return (value) => (value === null ? undefined : check(value));
 }
 
 /** Returns the error for an argument of the named call. */

@@ -22,7 +22,7 @@ const (
 
 type leaseIn struct {
 	LeaseMS int64  `json:"lease_ms" required:"true" doc:"the length of the lease, up to 24 hours"`
-	Label   string `json:"label" doc:"a name for the worker, shown in listings"`
+	Label   string `json:"label" empty:"true" doc:"a name for the worker, shown in listings"`
 }
 
 type claimIn struct {

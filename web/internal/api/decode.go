@@ -51,46 +51,57 @@ func decodeQuery(query string, v any) error {
 			return err
 		}
 		at := to.FieldByIndex(fields[i].Index)
-		if at.Kind() == reflect.Slice {
-			at.Set(reflect.ValueOf(values))
-			continue
+		if err := setParameter(at, name, values); err != nil {
+			return err
 		}
-		if len(values) > 1 {
-			return badf("the parameter %s occurs twice", name)
-		}
-		if t, ok := at.Addr().Interface().(*time.Time); ok {
-			if t.UnmarshalText([]byte(values[0])) != nil {
-				return badf("%s must be an RFC 3339 time, such as 2030-01-31T08:00:00Z", name)
-			}
-			continue
-		}
-		if at.Kind() == reflect.Pointer {
-			at.Set(reflect.New(at.Type().Elem()))
-			at = at.Elem()
-		}
-		switch at.Kind() {
-		case reflect.String:
-			at.SetString(values[0])
-		case reflect.Int:
-			n, err := strconv.Atoi(values[0])
-			if err != nil {
-				return badf("%s must be an integer", name)
-			}
-			at.SetInt(int64(n))
-		case reflect.Bool:
-			b, err := strconv.ParseBool(values[0])
-			if err != nil {
-				return badf("%s must be true or false", name)
-			}
-			at.SetBool(b)
-		default:
-			panic("unsupported type for the query parameter " + name)
+		if err := fields[i].CheckGiven(at); err != nil {
+			return err
 		}
 	}
 	for _, f := range fields {
 		if f.Required && !given.Has(f.JSON) {
 			return badf("the parameter %s is missing", f.JSON)
 		}
+	}
+	return nil
+}
+
+// setParameter parses the values of the named parameter into at.
+func setParameter(at reflect.Value, name string, values []string) error {
+	if at.Kind() == reflect.Slice {
+		at.Set(reflect.ValueOf(values))
+		return nil
+	}
+	if len(values) > 1 {
+		return badf("the parameter %s occurs twice", name)
+	}
+	if at.Kind() == reflect.Pointer {
+		at.Set(reflect.New(at.Type().Elem()))
+		at = at.Elem()
+	}
+	if t, ok := at.Addr().Interface().(*time.Time); ok {
+		if t.UnmarshalText([]byte(values[0])) != nil {
+			return badf("%s must be an RFC 3339 time, such as 2030-01-31T08:00:00Z", name)
+		}
+		return nil
+	}
+	switch at.Kind() {
+	case reflect.String:
+		at.SetString(values[0])
+	case reflect.Int:
+		n, err := strconv.Atoi(values[0])
+		if err != nil {
+			return badf("%s must be an integer", name)
+		}
+		at.SetInt(int64(n))
+	case reflect.Bool:
+		b, err := strconv.ParseBool(values[0])
+		if err != nil {
+			return badf("%s must be true or false", name)
+		}
+		at.SetBool(b)
+	default:
+		panic("unsupported type for the query parameter " + name)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func TestInvalidBodies(t *testing.T) {
 		"embedded field type":        {"/v1/retry", `{"receipt":1}`, "!receipt must be a string"},
 		"in a query":                 {"/v1/claim?max=5", `{"queue":"a","lease_ms":1}`, "query"},
 		"batch too large":            {"/v1/enqueue-batch", `{"queue":"a","messages":[` + strings.Repeat(`{"payload":1},`, 10000) + `{"payload":1}]}`, "more than 10000"},
-		"null batch":                 {"/v1/enqueue-batch", `{"queue":"a","messages":null}`, "from 1 to"},
+		"null batch":                 {"/v1/enqueue-batch", `{"queue":"a","messages":null}`, "messages must not be null"},
 		"batch not an array":         {"/v1/enqueue-batch", `{"queue":"a","messages":{}}`, "messages must be an array"},
 		"null":                       {"/v1/reap", `null`, "not one JSON object"},
 		"a null filter":              {"/v1/select-failed", `{"pattern":null}`, "pattern"},

@@ -87,7 +87,7 @@ type selection struct {
 
 type selectIn struct {
 	filterIn
-	Messages []failedIn `json:"messages" null:"false" doc:"instead of a filter, the messages to select; those that no longer match are left out"`
+	Messages []failedIn `json:"messages" doc:"instead of a filter, the messages to select; those that no longer match are left out"`
 }
 
 type selectOut struct {

@@ -46,7 +46,7 @@ func message(ctx context.Context, s *Server, in refIn) (out messageOut, err erro
 
 type childrenIn struct {
 	refIn
-	After string `json:"after" doc:"the previous page's next"`
+	After string `json:"after" empty:"true" doc:"the previous page's next"`
 	Limit int    `json:"limit" doc:"1 to 1,000; default: all children"`
 }
 

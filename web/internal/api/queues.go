@@ -42,7 +42,7 @@ func resume(ctx context.Context, s *Server, in resumeIn) (nothing, error) {
 
 type listGroupsIn struct {
 	queueIn
-	After string `json:"after" doc:"the previous page's next"`
+	After string `json:"after" empty:"true" doc:"the previous page's next"`
 	limitIn
 }
 

@@ -27,7 +27,7 @@ var routes = []route{
 	post("/v1/fail", smallBody, "Mark a message as failed, without further attempts.", fail),
 	post("/v1/reap", oneBody, "End expired leases, or the lease with the given receipt.", reap),
 
-	get("/v1/messages", "List or search messages, without their payloads. Finished ones come newest first.", messages),
+	get("/v1/messages", "List or search messages, without their full payloads. Finished ones come newest first.", messages),
 	get("/v1/find", "Look up an exact ID or failed name in any state.", find),
 	get("/v1/message", "Get a message in any state, with its payload, its attempts and its parents.", message),
 	get("/v1/children", "Get the outcomes of a live, failed or retained parent's children.", children),

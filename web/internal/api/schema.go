@@ -106,15 +106,28 @@ func (s *schemaSet) define(t reflect.Type, d direction) string {
 
 func (s *schemaSet) ofField(f wire.Field, d direction) object {
 	t := f.Type
-	if t.Kind() == reflect.Pointer && d == inResponse && omitted(f) {
+	given := d == inRequest && !f.Output // wire.Decode refuses null and empty values
+	if t.Kind() == reflect.Pointer && (given || d == inResponse && omitted(f)) {
 		t = t.Elem() // nil is left out, so the field is never null
 	}
 	schema := s.of(t, d)
+	switch {
+	case d == inRequest && f.Output:
+		schema["readOnly"] = true
+	case given && schema["type"] == "string" && !f.MayBeEmpty:
+		schema["minLength"] = 1
+	case given && t == reflect.TypeFor[[]string]():
+		schema["minItems"] = 1
+		schema["items"] = object{"type": "string", "minLength": 1}
+	}
 	if name := f.Tag.Get("enum"); name != "" {
 		if enums[name] == nil || t.Kind() != reflect.String {
 			panic(fmt.Sprintf("the field %s must be a string, and %s must be in enums", f.JSON, name))
 		}
 		schema = refTo(name)
+	}
+	if example := f.Tag.Get("example"); example != "" && d == inRequest {
+		schema["examples"] = []string{example}
 	}
 	if doc := f.Tag.Get("doc"); doc != "" {
 		schema["description"] = doc

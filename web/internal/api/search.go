@@ -18,19 +18,20 @@ const (
 	maxScan     = 10_000 // messages that one search request examines
 )
 
-// filterIn rejects null, so that a script's missing value cannot widen a purge.
+// filterIn is shared by listings and selections, so that a bulk action applies to
+// the messages that a listing shows.
 type filterIn struct {
 	anyQueueIn
-	Text  string    `json:"q" null:"false" doc:"text to find in the ID, failed name, key or last error, ignoring case"`
-	Key   string    `json:"key" null:"false" doc:"only messages with exactly this key"`
-	Group string    `json:"group" null:"false" doc:"only messages in exactly this group, such as a tenant"`
-	Kind  string    `json:"kind" null:"false" doc:"only messages of exactly this kind"`
-	Since time.Time `json:"since" null:"false" doc:"only finished messages that ended at or after this time"`
-	Until time.Time `json:"until" null:"false" doc:"only finished messages that ended before this time"`
+	Text  string    `json:"q" doc:"text to find in the ID, failed name, key or last error, ignoring case"`
+	Key   string    `json:"key" doc:"only messages with exactly this key"`
+	Group string    `json:"group" doc:"only messages in exactly this group, such as a tenant"`
+	Kind  string    `json:"kind" doc:"only messages of exactly this kind"`
+	Since time.Time `json:"since" doc:"only finished messages that ended at or after this time"`
+	Until time.Time `json:"until" doc:"only finished messages that ended before this time"`
 
-	Pattern    string  `json:"pattern" null:"false" doc:"only failed messages with the error pattern that has this ID in /v1/failures"`
-	FailedName string  `json:"failed_name" null:"false" doc:"only failed messages with exactly this failed name"`
-	Namespace  *string `json:"namespace" null:"false" doc:"only failed messages in this namespace; empty: the default namespace"`
+	Pattern    string  `json:"pattern" doc:"only failed messages with the error pattern that has this ID in /v1/failures"`
+	FailedName string  `json:"failed_name" doc:"only failed messages with exactly this failed name"`
+	Namespace  *string `json:"namespace" empty:"true" doc:"only failed messages in this namespace; empty: the default namespace"`
 }
 
 func (in filterIn) filter(state queue.State) ops.Filter {
@@ -51,17 +52,15 @@ func (in limitIn) limit() (int, error) {
 type messagesIn struct {
 	filterIn
 	State queue.State `json:"state" enum:"StateFilter" doc:"pending, live and finished select several states; default: live and failed messages, or finished ones with since or until"`
-	After string      `json:"after" doc:"the previous page's next"`
+	After string      `json:"after" empty:"true" doc:"the previous page's next"`
 	limitIn
+	previewIn
 }
 
 type listedLine struct {
 	wire.Entry
 	Headline string `json:"error_headline,omitempty" doc:"the line of the error that says what went wrong"`
-}
-
-func listedOf(e queue.Entry) listedLine {
-	return listedLine{wire.EntryOf(e), ops.Headline(e.Error)}
+	Preview  string `json:"payload_preview,omitempty" doc:"with preview: the start of the payload"`
 }
 
 type pageLine struct {
@@ -78,7 +77,14 @@ func messages(ctx context.Context, s *Server, in messagesIn) (pageLine, error) {
 		return pageLine{}, err
 	}
 	p, err := ops.Search(ctx, s.Reader, in.filter(in.State), in.After, limit, maxScan)
-	return pageLine{convert(p.Entries, listedOf), p.Next, p.Scanned, p.Confirmed, p.Hint}, err
+	if err != nil {
+		return pageLine{}, err
+	}
+	previews, err := in.previews(ctx, s, p.Entries, p.Confirmed)
+	entries := convert(p.Entries, func(e queue.Entry) listedLine {
+		return listedLine{wire.EntryOf(e), ops.Headline(e.Error), previews[e.Ref()]}
+	})
+	return pageLine{entries, p.Next, p.Scanned, p.Confirmed, p.Hint}, err
 }
 
 type findIn struct {
@@ -103,13 +109,19 @@ func find(ctx context.Context, s *Server, in findIn) (findOut, error) {
 type failuresIn struct {
 	filterIn
 	limitIn
+	previewIn
+}
+
+type errorPatternLine struct {
+	wire.ErrorPattern
+	Preview string `json:"payload_preview,omitempty" doc:"with preview: the start of the example's payload"`
 }
 
 type failuresOut struct {
-	Patterns      []wire.ErrorPattern `json:"patterns" doc:"most frequent first"`
-	Total         int                 `json:"total" doc:"the number of messages, including those with patterns beyond the limit"`
-	TotalPatterns int                 `json:"total_patterns"`
-	Confirmed     bool                `json:"confirmed" doc:"as in /v1/status"`
+	Patterns      []errorPatternLine `json:"patterns" doc:"most frequent first"`
+	Total         int                `json:"total" doc:"the number of messages, including those with patterns beyond the limit"`
+	TotalPatterns int                `json:"total_patterns"`
+	Confirmed     bool               `json:"confirmed" doc:"as in /v1/status"`
 }
 
 func failures(ctx context.Context, s *Server, in failuresIn) (failuresOut, error) {
@@ -118,9 +130,18 @@ func failures(ctx context.Context, s *Server, in failuresIn) (failuresOut, error
 		return failuresOut{}, err
 	}
 	patterns, confirmed, err := ops.ErrorPatterns(ctx, s.Reader, in.filter(queue.Failed))
+	if err != nil {
+		return failuresOut{}, err
+	}
 	total := 0
 	for _, p := range patterns {
 		total += p.Count
 	}
-	return failuresOut{convert(patterns[:min(limit, len(patterns))], wire.ErrorPatternOf), total, len(patterns), confirmed}, err
+	listed := patterns[:min(limit, len(patterns))]
+	examples := convert(listed, func(p *ops.ErrorPattern) queue.Entry { return p.Example })
+	previews, err := in.previews(ctx, s, examples, confirmed)
+	lines := convert(listed, func(p *ops.ErrorPattern) errorPatternLine {
+		return errorPatternLine{wire.ErrorPatternOf(p), previews[p.Example.Ref()]}
+	})
+	return failuresOut{lines, total, len(patterns), confirmed}, err
 }

@@ -63,7 +63,7 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 }
 
 type anyQueueIn struct {
-	Queue string `json:"queue" null:"false" doc:"default: all queues"`
+	Queue string `json:"queue" doc:"default: all queues"`
 }
 
 func (in anyQueueIn) status(ctx context.Context, s *Server) (queue.Status, error) {
