@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -27,6 +28,8 @@ func TestDashboard(t *testing.T) {
 	chromium := newBrowser(t)
 	for name, test := range map[string]func(*page){
 		"incident":        testIncident,
+		"recent failures": testRecentFailures,
+		"bulk filters":    testBulkFilters,
 		"partial bulk":    testPartialBulk,
 		"stopped bulk":    testStoppedBulk,
 		"confirmation":    testBulkConfirmation,
@@ -70,6 +73,7 @@ type page struct {
 	server   *server.Server
 	url      string
 	override atomic.Pointer[http.ServeMux]
+	behind   atomic.Int64 // the time.Duration by which the store's clock is behind
 }
 
 func newServer(store queue.Store) *server.Server {
@@ -77,7 +81,11 @@ func newServer(store queue.Store) *server.Server {
 }
 
 func newPage(t *testing.T, chromium *browser) *page {
-	p := &page{store: memory.New(nil)}
+	// The store is a day old, so that a test can add messages in the past.
+	p := &page{}
+	p.behind.Store(int64(24 * time.Hour))
+	p.store = memory.New(&memory.Options{Now: func() time.Time { return time.Now().Add(-time.Duration(p.behind.Load())) }})
+	p.behind.Store(0)
 	p.server = newServer(p.store)
 	t.Cleanup(p.server.Close)
 	p.restore()

@@ -115,12 +115,14 @@ func testUntrustedText(p *page) {
 		p.wait(`!$("img[src=x]") && !/[\u202e\u200b\u2066]/.test(document.documentElement.outerHTML)`)
 	}
 	p.visit("messages")
-	escaped("td")
+	escaped("td .cause")
+	escaped("td .preview")
 	p.click("[data-row]", "constructor")
 	for _, card := range []string{"Error", "Payload", "Headers", "Details"} {
 		escaped("[data-card=" + card + "]")
 	}
 	p.visit("failures")
+	escaped("td .preview")
 	p.click("td button", "Purge")
 	escaped("dialog")
 	p.visit("message?queue=jobs&id=" + text)

@@ -1,9 +1,9 @@
-import { number, plural } from "../lib/format.js";
+import { number, plural, shortError } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { linkWith, messageLink } from "../lib/router.js";
 import { readOnly } from "../lib/session.js";
 import { Table } from "./table.js";
-import { Badge, Name, None, RowLink, Time } from "./text.js";
+import { Badge, Name, None, Preview, RowLink, Time } from "./text.js";
 
 export function StateBadge({ state, entry }) {
   return html`
@@ -68,7 +68,7 @@ function selectColumn(entries, selected, onSelect) {
 function detail({ state, error, error_headline, kind, attempts }) {
   if (error && state !== "completed")
     return html`
-      <small class="line">${error_headline}</small>
+      <small class="cause" title=${error_headline}>${shortError(error_headline)}</small>
     `;
   const text = [kind, attempts > 1 && plural(attempts, "attempt")].filter(Boolean).join(" · ");
   return (
@@ -82,6 +82,7 @@ function detail({ state, error, error_headline, kind, attempts }) {
 const summary = (entry) => html`
   <${RowLink} href=${messageLink(entry)} text=${entry.id} />
   ${detail(entry)}
+  <${Preview} text=${entry.payload_preview} size=${entry.payload_bytes} />
 `;
 
 const nameColumn = (title, field, visibility) => ({
@@ -119,7 +120,7 @@ export function MessageTable({ entries, state, selected, onSelect, empty }) {
   const any = (field) => entries.some((entry) => entry[field]);
   const columns = [
     state === "failed" && !readOnly.get() && selectColumn(entries, selected, onSelect),
-    { title: "Message", cell: summary },
+    { title: "Message", class: "summary", cell: summary },
     nameColumn("Queue", "queue", "wide"),
     any("kind") && filterColumn("Kind", "kind", "wide"),
     any("group") && filterColumn("Group", "group", "widest"),
@@ -144,6 +145,7 @@ export function MessageTable({ entries, state, selected, onSelect, empty }) {
   return html`
     <${Table}
       label="Messages"
+      class="messages"
       columns=${columns}
       rows=${entries}
       rowKey=${messageLink}

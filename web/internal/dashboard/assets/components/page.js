@@ -33,7 +33,7 @@ export const Card = ({ title, actions, children }) => html`
 `;
 
 /** Edits a parameter of the current view as the user types. */
-export function Filter({ label, value = "", param = "q", icon = "search" }) {
+export function Filter({ label, placeholder = label, value = "", param = "q", icon = "search" }) {
   const input = useRef();
   const timer = useRef();
   useLayoutEffect(() => {
@@ -55,15 +55,11 @@ export function Filter({ label, value = "", param = "q", icon = "search" }) {
         ref=${input}
         type="search"
         aria-label=${label}
-        placeholder=${label}
+        placeholder=${placeholder}
         onInput=${onInput}
       />
     </div>
   `;
 }
-
-export const KindFilter = ({ value }) => html`
-  <${Filter} label="Exact kind" param="kind" icon="kind" value=${value} />
-`;
 
 export const matches = (text, query = "") => text.toLowerCase().includes(query.toLowerCase());

@@ -23,7 +23,7 @@ function useRowFocus() {
  * A column is { title, cell(row), class, sorted }. Columns that are false are left out,
  * and so are actions for a read-only user.
  */
-export function Table({ label, columns, rows, rowKey, empty }) {
+export function Table({ label, class: extra = "", columns, rows, rowKey, empty }) {
   const body = useRowFocus();
   if (!rows.length) return empty;
   const shown = columns.filter((c) => c && !(c.title === actionsTitle && readOnly.get()));
@@ -37,7 +37,7 @@ export function Table({ label, columns, rows, rowKey, empty }) {
       `,
     );
   return html`
-    <table class="list" aria-label=${label}>
+    <table class="list ${extra}" aria-label=${label}>
       <thead>
         <tr>${shown.map(header)}</tr>
       </thead>

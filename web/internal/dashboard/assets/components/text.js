@@ -1,4 +1,4 @@
-import { dateTime, number, relative } from "../lib/format.js";
+import { bytes, dateTime, number, relative } from "../lib/format.js";
 import { html } from "../lib/html.js";
 
 const longName = 24;
@@ -20,6 +20,11 @@ export function Name({ text }) {
 /** The main link of a row, which the j and k keys move between. */
 export const RowLink = ({ href, text }) => html`
   <a data-row href=${href} aria-label=${text}><${Name} text=${text} /></a>
+`;
+
+/** The start of a payload, or its size if the server has not read it. */
+export const Preview = ({ text, size }) => html`
+  <small class="line preview" title=${text}>${text ?? `Payload of ${bytes(size)}`}</small>
 `;
 
 export const Badge = ({ state, text = state }) => html`

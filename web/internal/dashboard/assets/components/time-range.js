@@ -3,6 +3,7 @@ import { html, useState } from "../lib/html.js";
 import { linkWith, navigate } from "../lib/router.js";
 import { closeDialog, Dialog, openDialog, Submit } from "./dialog.js";
 import { Alert } from "./feedback.js";
+import { Icon } from "./icon.js";
 
 const presets = ["1h", "12h", "1d", "7d"];
 
@@ -57,5 +58,13 @@ function EditRange({ since, until }) {
 
 /** Edits the since and until parameters of the current view. */
 export const TimeRangeButton = ({ since, until }) => html`
-  <button type="button" onClick=${() => openDialog(EditRange, { since, until })}>Time range</button>
+  <button
+    type="button"
+    class="with-icon"
+    aria-label="Time range"
+    onClick=${() => openDialog(EditRange, { since, until })}
+  >
+    <${Icon} name="schedules" />
+    <span class="wide">Time range</span>
+  </button>
 `;

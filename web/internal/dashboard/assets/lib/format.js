@@ -7,6 +7,26 @@ export const plural = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 export const capitalize = (text) => text[0].toUpperCase() + text.slice(1);
 export const firstLine = (text = "") => text.trim().split(/\r?\n/, 1)[0];
 
+// A number from 400 to 599 that is not a port or a part of a path, an ID or a decimal.
+const statusCode = /(?<![\w/.-]|[\d\]]:|\.\w+:)[45]\d\d(?![\w/]|\.\d)/;
+
+/**
+ * Shortens a long error. It keeps about head characters of the start, a few words
+ * of the end, and the words around the first status code between them.
+ */
+export function shortError(text = "", head = 60) {
+  if (text.length < head + 100) return text;
+  const [start] = text.match(new RegExp(`^.{0,${head}}\\w{0,12}`, "su"));
+  const [end] = text.match(/\w{0,12}.{30}$/su);
+  const around = new RegExp(`\\w{0,12}.{0,6}${statusCode.source}.{0,16}\\w{0,12}`, "gsu");
+  around.lastIndex = start.length - 6;
+  const code = around.exec(text);
+  if (!code) return `${start}…${end}`;
+  const before = code.index > start.length ? `${start}…` : text.slice(0, code.index);
+  const rest = text.slice(around.lastIndex);
+  return before + code[0] + (rest.length > end.length ? `…${end}` : rest);
+}
+
 export const dateTime = (time) =>
   new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "long" });
 

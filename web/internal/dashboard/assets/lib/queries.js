@@ -34,9 +34,9 @@ export function useMessages(query, revision) {
 export const patternOf = ({ pattern }) => pattern || "(no error recorded)";
 
 /** Polls the error patterns. That scans all failures, so it waits for their counts to change. */
-export function usePatterns(filter, status) {
+export function usePatterns(filter, status, { preview } = {}) {
   const version = inScope(status, filter?.queue)
     .map((q) => [q.failed, q.counters.failed])
     .join();
-  return useResource("failures", filter && { ...filter, limit: 1000 }, { version });
+  return useResource("failures", filter && { ...filter, preview, limit: 1000 }, { version });
 }

@@ -5,7 +5,9 @@ import { shared } from "./html.js";
 
 function current() {
   const [, view, query] = location.hash.match(/^#?\/?([^?]*)(.*)/);
-  return { view: view || "overview", params: Object.fromEntries(new URLSearchParams(query)) };
+  // An empty parameter filters nothing, and the server would refuse it in a bulk action.
+  const params = [...new URLSearchParams(query)].filter(([, value]) => value);
+  return { view: view || "overview", params: Object.fromEntries(params) };
 }
 
 export const route = shared(current());

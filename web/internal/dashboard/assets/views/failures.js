@@ -1,18 +1,17 @@
 import { BulkButtons } from "../actions/bulk.js";
-import { Chip } from "../components/chip.js";
 import { Empty, Loaded } from "../components/feedback.js";
-import { Filter, Heading, KindFilter } from "../components/page.js";
+import { FilterChips, FilterFields, filterOf, isFiltered } from "../components/filters.js";
+import { Heading } from "../components/page.js";
 import { actionsTitle, paginate, Table } from "../components/table.js";
-import { number, plural, queueNames, relative } from "../lib/format.js";
+import { Preview } from "../components/text.js";
+import { number, plural, queueNames, relative, shortError } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { patternOf, usePatterns } from "../lib/queries.js";
 import { link } from "../lib/router.js";
 
-const isFiltered = ({ q, group, kind }) => q || group || kind;
-
 function Patterns({ data: { patterns, total, total_patterns }, filter, params }) {
   const { rows, pager } = paginate(patterns, params);
-  const filterOf = (row) => ({ ...filter, pattern: row.id });
+  const rowFilter = (row) => ({ ...filter, pattern: row.id });
   const details = ({ queues, first_failed_at, last_failed_at }) =>
     `${queueNames(queues)} · first ${relative(first_failed_at)} · last ${relative(last_failed_at)}`;
   const columns = [
@@ -23,10 +22,11 @@ function Patterns({ data: { patterns, total, total_patterns }, filter, params })
           data-row
           class="pattern"
           title=${row.example.error}
-          href=${link("messages", { ...filterOf(row), state: "failed" })}
+          href=${link("messages", { ...rowFilter(row), state: "failed" })}
         >
-          ${patternOf(row)}
+          ${shortError(patternOf(row), 140)}
         </a>
+        <${Preview} text=${row.payload_preview} size=${row.example.payload_bytes} />
         <small class="line">${details(row)}</small>
       `,
     },
@@ -43,7 +43,7 @@ function Patterns({ data: { patterns, total, total_patterns }, filter, params })
       class: "buttons",
       cell: (row) => html`
         <div class="actions">
-          <${BulkButtons} filter=${filterOf(row)} description=${patternOf(row)} />
+          <${BulkButtons} filter=${rowFilter(row)} description=${patternOf(row)} />
         </div>
       `,
     },
@@ -74,27 +74,21 @@ function Patterns({ data: { patterns, total, total_patterns }, filter, params })
 }
 
 export function Failures({ params, status }) {
-  const { queue, q, group, kind } = params;
-  const filter = { queue, q, group, kind };
-  const patterns = usePatterns(filter, status);
+  const filter = filterOf({ ...params, pattern: undefined });
+  const patterns = usePatterns(filter, status, { preview: true });
   const { total, total_patterns } = patterns.data ?? {};
   return html`
-    <${Heading} title="Failures" status=${status} queue=${queue} />
+    <${Heading} title="Failures" status=${status} queue=${filter.queue} />
     <section class="card patterns">
-      ${
-        group &&
-        html`
-          <${Chip} name="group" label="Group" text=${group} />
-        `
-      }
+      <${FilterChips} filter=${filter} state="failed" />
       <div class="toolbar">
-        <${Filter} label="Filter by ID, key or error" value=${q} />
-        <${KindFilter} value=${kind} />
+        <${FilterFields} filter=${filter} state="failed" />
         ${
           total > 0 &&
           html`
             <a href=${link("messages", { ...filter, state: "failed" })}>
-              ${`${plural(total, "message")} in ${plural(total_patterns, "error pattern")}`}
+              ${plural(total, "message")}
+              <span class="wide">${` in ${plural(total_patterns, "error pattern")}`}</span>
             </a>
             <div class="actions">
               <${BulkButtons} filter=${filter} suffix=${isFiltered(filter) ? "matching" : "all"} />

@@ -3,19 +3,27 @@ import { failureOf } from "../actions/message.js";
 import { PauseButton } from "../actions/queue.js";
 import { Chip } from "../components/chip.js";
 import { Alert, Empty, Loaded } from "../components/feedback.js";
+import { FilterChips, FilterFields, filterOf, isFiltered } from "../components/filters.js";
 import { MessageTable, Outcomes } from "../components/message-table.js";
-import { Card, Filter, Heading, KindFilter } from "../components/page.js";
+import { Card, Heading } from "../components/page.js";
 import { RetentionNotice } from "../components/retention.js";
 import { CursorPager, pageSize } from "../components/table.js";
-import { TimeRangeButton } from "../components/time-range.js";
-import { capitalize, number, plural, timeRange } from "../lib/format.js";
-import { html, useLayoutEffect, useState } from "../lib/html.js";
+import { capitalize, number, plural, shortError } from "../lib/format.js";
+import { html, useLayoutEffect, useRef, useState } from "../lib/html.js";
 import { patternOf, usePatterns, useMessages } from "../lib/queries.js";
 import { useResource } from "../lib/resource.js";
 import { link, linkWith } from "../lib/router.js";
 import { hasEnded, inScope, retainedStates, states, sum } from "../lib/status.js";
 
 function Tabs({ current = "", count }) {
+  // On a phone the tabs scroll sideways.
+  const nav = useRef();
+  useLayoutEffect(() => {
+    const shown = nav.current.querySelector("[aria-current=page]");
+    if (!shown) return;
+    nav.current.scrollLeft = shown.offsetLeft - (nav.current.clientWidth - shown.offsetWidth) / 2;
+  }, [current]);
+
   function tab(state) {
     const range = hasEnded(state) ? {} : { since: "", until: "" };
     const n = count(state);
@@ -35,7 +43,9 @@ function Tabs({ current = "", count }) {
     `;
   }
   return html`
-    <nav class="tabs" aria-label="States">${["", ...states, ...retainedStates].map(tab)}</nav>
+    <nav ref=${nav} class="tabs" aria-label="States">
+      ${["", ...states, ...retainedStates].map(tab)}
+    </nav>
   `;
 }
 
@@ -52,11 +62,12 @@ function ExactMatches({ id, queue }) {
 }
 
 export function Messages({ params, status }) {
-  const { queue, state, q, key, group, kind, since, until, pattern, after } = params;
-  const filter = { queue, q, key, group, kind, since, until, pattern };
-  const filtered = q || key || group || kind || since || until || pattern;
+  const { queue, state, q, pattern, after } = params;
+  const filter = filterOf(params);
+  const filtered = isFiltered(filter);
   const retained = retainedStates.includes(state);
-  const page = useMessages({ ...filter, state, after, limit: pageSize }, status.revision);
+  const query = { ...filter, state, after, limit: pageSize, preview: true };
+  const page = useMessages(query, status.revision);
   const failures = usePatterns(pattern ? filter : null, status).data?.patterns[0];
   const patternText = failures && patternOf(failures);
 
@@ -101,7 +112,7 @@ export function Messages({ params, status }) {
       ${
         q &&
         html`
-          <a href=${link("failures", { queue, q, group, kind })}>Count failures by error</a>
+          <a href=${link("failures", { ...filter, pattern: "" })}>Count failures by error</a>
         `
       }
       ${
@@ -126,29 +137,7 @@ export function Messages({ params, status }) {
           <${RetentionNotice} queues=${queues} state=${state} />
         `
       }
-      ${
-        (since || until) &&
-        html`
-          <${Chip}
-            name="time"
-            params=${["since", "until"]}
-            label="Ended"
-            text=${timeRange(filter)}
-          />
-        `
-      }
-      ${
-        key &&
-        html`
-          <${Chip} name="key" label="Key" text=${key} />
-        `
-      }
-      ${
-        group &&
-        html`
-          <${Chip} name="group" label="Group" text=${group} />
-        `
-      }
+      <${FilterChips} filter=${filter} state=${state} />
       ${
         pattern &&
         html`
@@ -158,19 +147,12 @@ export function Messages({ params, status }) {
             label=${
               failures ? `${plural(failures.count, "message")} failed with` : "Error pattern"
             }
-            text=${patternText}
+            text=${shortError(patternText)}
           />
         `
       }
       <div class="toolbar">
-        <${Filter} label="Filter by ID, key or error" value=${q} />
-        <${KindFilter} value=${kind} />
-        ${
-          hasEnded(state) &&
-          html`
-            <${TimeRangeButton} since=${since} until=${until} />
-          `
-        }
+        <${FilterFields} filter=${filter} state=${state} />
         <div class="actions">
           ${
             selected.size > 0 &&
