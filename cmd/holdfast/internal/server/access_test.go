@@ -73,6 +73,7 @@ func TestSessions(t *testing.T) {
 		want          web.Access
 	}{
 		{token, "link", web.ReadWrite}, {token, "link?read_only", web.ReadOnly}, {readToken, "link", web.ReadOnly},
+		{token, "link?readonly", web.ReadOnly},
 		{"wrong", "link", web.Anonymous}, {"wrong", "link?read_only", web.Anonymous},
 	} {
 		secret := s.call(c.action, "Authorization", "Bearer "+c.token)

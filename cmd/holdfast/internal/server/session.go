@@ -112,7 +112,7 @@ func (s *Server) serveSession(w http.ResponseWriter, r *http.Request) bool {
 	switch r.URL.Path {
 	case "/session/link":
 		access := s.tokenAccess(r)
-		if r.URL.Query().Has("read_only") {
+		if r.URL.RawQuery != "" { // a misspelled read_only must not give full access
 			access = min(access, web.ReadOnly)
 		}
 		ok = access >= web.ReadOnly
