@@ -78,7 +78,7 @@ func verdictFor(ctx context.Context, err error, d *queue.Delivery, attached *att
 		return verdict{action: ActionAck, followUps: followUps, result: result}
 	}
 	text := err.Error()
-	if errors.Is(err, context.DeadlineExceeded) && errors.Is(context.Cause(ctx), ErrTimeout) {
+	if errors.Is(context.Cause(ctx), ErrTimeout) && !errors.Is(err, ErrTimeout) {
 		text = ErrTimeout.Error() + ": " + text
 	}
 	if endedByDrain(ctx, err) && !errors.Is(err, ErrDraining) {

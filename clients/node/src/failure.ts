@@ -18,10 +18,15 @@ const maxCauseDepth = 4;
 const runtimeFrame = /[( ]node:|\/holdfast-client\/dist\//;
 
 /** Returns an error's class, text and causes, and on further lines its innermost calls. */
-export function storedError(error: unknown, timedOut = false): string {
-  const text = (timedOut ? "the handler timed out: " : "") + describe(error);
+export function storedError(error: unknown, signal: AbortSignal): string {
+  const text = reasonFor(error, signal);
   const stack = cut(stackOf(error), maxStackBytes);
   return cut(text, maxErrorBytes - Buffer.byteLength(stack)) + stack;
+}
+
+/** Describes an error of the job with that signal. After a timeout it says so, because the error may not. */
+export function reasonFor(error: unknown, signal: AbortSignal): string {
+  return (signal.reason?.code === "timeout" ? "the handler timed out: " : "") + describe(error);
 }
 
 /**

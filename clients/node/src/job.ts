@@ -2,7 +2,7 @@ import type { Body, Posts, Reply, Schemas } from "./api.js";
 import { pause, Stopwatch } from "./connection.js";
 import type { Message } from "./enqueue.js";
 import { checkSize, HoldfastError, isLost, isTemporary } from "./errors.js";
-import { describe, storedError } from "./failure.js";
+import { reasonFor, storedError } from "./failure.js";
 import { FollowUps } from "./followups.js";
 import { causes, Fail, Interrupted, Pause, PauseGroup, Release, RetryAfter, Snooze, verdictIn } from "./verdicts.js";
 import { retryDelayMs, type Settings } from "./workoptions.js";
@@ -227,7 +227,8 @@ export class Attempt {
   }
 
   async #giveBack(error: unknown): Promise<void> {
-    const release = { receipt: this.#receipt, error: describe(error).slice(0, maxReasonLength) };
+    const reason = reasonFor(error, this.#interrupted.signal);
+    const release = { receipt: this.#receipt, error: reason.slice(0, maxReasonLength) };
     const verdict = verdictIn(error);
     if (verdict !== error && (verdict instanceof Snooze || verdict instanceof Pause)) {
       this.#host.report(error, this.#job); // the wrapper says why
@@ -261,7 +262,7 @@ export class Attempt {
     this.#host.report(error, this.#job);
     await this.#host.send("retry", {
       receipt: this.#receipt,
-      error: storedError(error, this.#interrupted.signal.reason?.code === "timeout"),
+      error: storedError(error, this.#interrupted.signal),
       delay_ms: verdict instanceof RetryAfter ? verdict.ms : retryDelayMs(options, failures),
       // Unlike the route fail, retry always finds a free failed name.
       max_failures: verdict instanceof Fail ? 1 : options.maxFailures,

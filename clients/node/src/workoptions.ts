@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 
 import { dayMs } from "./connection.js";
-import { describe } from "./failure.js";
+import { describe, reasonFor } from "./failure.js";
 import type { Job } from "./job.js";
 import { aFunction, aSignal, aString, between, checkFields, type Checks, checkValue } from "./options.js";
 import { maxDelayMs } from "./verdicts.js";
@@ -119,6 +119,6 @@ export function retryDelayMs({ retryBaseMs, retryMaxMs }: Settings, failures: nu
 }
 
 export function logError(error: unknown, job?: Job): void {
-  const subject = job ? `${job.queue}/${job.id}, attempt ${job.attempt}: ` : "";
-  console.error(`holdfast: ${subject}${describe(error)}`);
+  const text = job ? `${job.queue}/${job.id}, attempt ${job.attempt}: ${reasonFor(error, job.signal)}` : describe(error);
+  console.error(`holdfast: ${text}`);
 }
