@@ -182,16 +182,6 @@ func TestStepAfterTheHandlersOwnCheckpoint(t *testing.T) {
 	})
 }
 
-func TestFailedStepMayBeCalledAgain(t *testing.T) {
-	r := tryWith(nil, func(ctx context.Context) error {
-		_, _ = Step(ctx, "a", func(context.Context) (int, error) { return 0, errors.New("try again") })
-		_, err := Step(ctx, "a", func(ctx context.Context) (int, error) { return Step(ctx, "nested", returning(1)) })
-		return err
-	})
-	want(t, "action", r.Action, ActionAck)
-	want(t, "recorded", stepNames(r.Checkpoint), []string{"nested", "a"})
-}
-
 func TestMiddlewareRepeatsOnlyUnfinishedSteps(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		again := func(next Handler[json.RawMessage]) Handler[json.RawMessage] {

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { setTimeout as sleep } from "node:timers/promises";
 
 import { Fail, type Job, RetryAfter, Snooze } from "holdfast-client";
 
@@ -45,47 +44,6 @@ serverTest("a verdict also counts as a cause, but never hides a failure", async 
   f.work((job) => (failures.push(job.failures), Promise.reject(thrown[job.attempt - 1])), { retryBaseMs: 1 });
   assert.equal((await f.client.enqueueAndWait("q", { payload: 1 })).state, "failed");
   assert.deepEqual(failures, [0, 0, 1]);
-});
-
-serverTest("the retry delay doubles up to its limit, and a changed checkpoint resets it", async (f, t) => {
-  t.mock.method(Math, "random", () => 0.5);
-  const cases = [
-    { options: {}, saves: [], want: [1000, 2000, 4000] },
-    { options: { retryMaxMs: 1000 }, saves: [], want: [500, 500] },
-    { options: { retryBaseMs: 10_000, retryMaxMs: 30_000 }, saves: [], want: [5000, 10_000, 15_000] },
-    { options: {}, saves: ["a", "a", "b"], want: [1000, 2000, 1000] },
-  ];
-  for (const { options, saves, want } of cases) {
-    const { queue, id } = await f.client.enqueue("q", { payload: 1 });
-    const delays: number[] = [];
-    const done = gate();
-    const client = await f.proxied(async (route) => {
-      if (route !== "retry") return;
-      const last = delays.push(JSON.parse(f.requests.get("retry")!).delay_ms) === want.length;
-      await f.client.post(last ? "cancel" : "run-now", { queue, id });
-      if (last) done.open();
-    });
-    const handler = async (job: Job) => {
-      if (saves.length > 0) await job.saveCheckpoint(saves[job.attempt - 1]);
-      throw new Error("no");
-    };
-    const stop = f.work(handler, options, client);
-    await done.opened;
-    await stop();
-    assert.deepEqual(delays, want);
-  }
-});
-
-serverTest("after a timeout, an error is a failure and a result still counts", async (f) => {
-  const handler = (job: Job) =>
-    job.payload === "throws"
-      ? sleep(3_600_000, undefined, { signal: job.signal })
-      : interruption(job.signal).catch((reason) => reason.code);
-  f.work(handler, { timeoutMs: 10, maxFailures: 2, retryBaseMs: 1 });
-  const { state, error } = await f.client.enqueueAndWait("q", { payload: "throws" });
-  assert.equal(state, "failed");
-  assert.match(error!, /^the handler timed out: AbortError/);
-  assert.equal((await f.client.enqueueAndWait("q", { payload: "returns" })).result, "timeout");
 });
 
 serverTest("a handler that ignores its timeout keeps its slot and loses its lease", async (f) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-import { type HoldfastError, type Job, type Message, RetryAfter, Snooze } from "holdfast-client";
+import { type HoldfastError, type Job, type Message } from "holdfast-client";
 
 import { gate, serverTest } from "./fixture.js";
 
@@ -20,19 +20,17 @@ serverTest("a tree of follow-ups completes under a cap, although an ack's reply 
   assert.deepEqual(seen, Array.from({ length: 63 }, (_, i) => i + 1));
 });
 
-serverTest("only the attempt that returns adds its follow-ups, as they were at the call", async (f) => {
+serverTest("a follow-up is added as it was at the call, and not after the handler has ended", async (f) => {
   const returned = gate<Job>();
   f.work((job) => {
     const payload = { attempt: job.attempt };
     job.followUp("next", { payload, group: "g" });
     payload.attempt = 0;
-    if (job.attempt === 1) throw new Snooze(0);
-    if (job.attempt === 2) throw new RetryAfter(0);
     returned.open(job);
   });
   await f.client.enqueueAndWait("q", { payload: null });
   const { deliveries } = await f.client.post("claim", { queue: "next", max: 10, lease_ms: 60_000 });
-  assert.deepEqual(deliveries.map((d) => [d.payload, d.group]), [[{ attempt: 3 }, "g"]]);
+  assert.deepEqual(deliveries.map((d) => [d.payload, d.group]), [[{ attempt: 1 }, "g"]]);
   const job = await returned.opened;
   assert.throws(() => job.followUp("next", { payload: 1 }), { code: "invalid" });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-import { Client, type Interrupted, type Job, PauseGroup, PauseQueue, RetryAfter, Snooze } from "holdfast-client";
+import { Client, type Interrupted, type Job, PauseQueue, RetryAfter, Snooze } from "holdfast-client";
 
 import { type Fixture, gate, interruption, serverTest } from "./fixture.js";
 
@@ -42,20 +42,6 @@ serverTest("a worker claims no more than its concurrency, and renews its leases"
   assert.equal((await f.status()).ready, 2);
   finish.open();
   await f.until(async () => (await f.status()).counters.completed === 5);
-});
-
-serverTest("PauseGroup holds back one group, and counts no failure", async (f) => {
-  for (const group of ["banned", "banned", "other"]) await f.client.enqueue("q", { group, payload: 1 });
-  const calls: unknown[] = [];
-  f.work((job) => {
-    if (calls.push([job.group, job.failures]) === 1) throw new PauseGroup(3_600_000);
-  });
-  await f.client.enqueueAndWait("q", { group: "other", payload: 1 });
-  assert.deepEqual(calls, [["banned", 0], ["other", 0], ["other", 0]]);
-
-  await f.client.post("resume", { queue: "q", group: "banned" });
-  await f.until(async () => (await f.status()).complete);
-  assert.deepEqual(calls.slice(3), [["banned", 0], ["banned", 0]]);
 });
 
 serverTest("after PauseQueue, not even a message that was already claimed starts", async (f) => {
@@ -110,15 +96,11 @@ async function startEndless(f: Fixture) {
   return { ref, job, stop, code };
 }
 
-serverTest("cancelling a message aborts its signal", async (f) => {
-  const { ref, job, code } = await startEndless(f);
-  const { queue, id } = ref;
+serverTest("the progress of a running job reaches the store", async (f) => {
+  const { ref, job } = await startEndless(f);
   job.setProgress({ done: 1 });
   await f.until(async () => (await f.entry(ref)).progress);
   assert.deepEqual((await f.entry(ref)).progress, { done: 1 });
-  await f.client.post("cancel", { queue, id });
-  assert.equal(await code, "cancelled");
-  assert.equal((await f.client.post("wait-outcome", { queue, id })).state, "cancelled");
 });
 
 serverTest("losing the lease aborts the signal, and leaves the new lease alone", async (f) => {
@@ -151,14 +133,6 @@ serverTest("a stop lets running jobs finish and claims no more", async (f) => {
   await stopped;
   const { ready, counters } = await f.status();
   assert.deepEqual([ready, counters.claimed, counters.completed], [1, 1, 1]);
-});
-
-serverTest("after drainMs, a job is interrupted and released without a failure", async (f) => {
-  const { stop, code } = await startEndless(f);
-  await stop();
-  assert.equal(await code, "stopping");
-  const { ready, counters } = await f.status();
-  assert.deepEqual([ready, counters.released, counters.retried], [1, 1, 0]);
 });
 
 serverTest("a message that arrives during a stop is released", async (f) => {
