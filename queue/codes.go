@@ -38,6 +38,7 @@ const (
 
 	FindingLowSpace      FindingCode = "low_space"        // little disk space, inodes or server memory is left
 	FindingStuckLock     FindingCode = "stuck_lock"       // a writer holds the lock and does not finish
+	FindingLongReader    FindingCode = "long_reader"      // an open read makes SQLite's write-ahead log grow
 	FindingNeedsRecovery FindingCode = "needs_recovery"   // a writer died inside a commit
 	FindingDamagedIndex  FindingCode = "damaged_index"    // compaction has found a damaged index object
 	FindingReplicas      FindingCode = "too_few_replicas" // writes cannot be confirmed

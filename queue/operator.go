@@ -7,7 +7,7 @@ import "context"
 // apply.
 type Operator interface {
 	// Health reports what keeps messages from running, with a remedy for each
-	// finding. It writes nothing, reads a bounded number of records per queue,
+	// finding. It commits nothing, reads a bounded number of records per queue,
 	// and answers while a writer is stuck. A store that cannot be read is a
 	// finding too. Errors: ErrInvalid, ErrClosed, and that of ctx.
 	Health(ctx context.Context, o HealthOptions) (Health, error)

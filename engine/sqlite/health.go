@@ -3,6 +3,7 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -15,15 +16,23 @@ import (
 const (
 	lockPoll = 5 * time.Millisecond
 
+	// readerPatience is how long a reader must stay in the way of an oversized log
+	// to count as long.
+	readerPatience = 250 * time.Millisecond
+
 	// enqueueBytes is the growth that the smallest enqueue may need.
 	enqueueBytes = 32 << 10
 )
 
-// Health implements queue.Store. It adds the findings stuck_lock and low_space.
+// Health implements queue.Store. It adds the findings stuck_lock, long_reader and
+// low_space.
 //
 // If another connection has the write lock, it watches for progress for up to
 // 1.5 s. Without progress, stuck_lock is a warning until nothing has been written
 // for 5 s, because a slow disk looks the same.
+//
+// If the write-ahead log has 5 MiB or more, Health tries to truncate it, since
+// only a checkpoint shows whether a reader is in the way.
 func (s operations) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
 	db := s.db
 	report, err := db.examine(ctx, o)
@@ -33,7 +42,11 @@ func (s operations) Health(ctx context.Context, o queue.HealthOptions) (queue.He
 	if err := report.AddError(ctx, db.addStuckLock(ctx, report)); err != nil {
 		return queue.Health{}, err
 	}
-	if err := report.AddError(ctx, db.addLowSpace(ctx, report, o)); err != nil {
+	longReader, err := db.addLongReader(ctx, report)
+	if err := report.AddError(ctx, err); err != nil {
+		return queue.Health{}, err
+	}
+	if err := report.AddError(ctx, db.addLowSpace(ctx, report, o, longReader)); err != nil {
 		return queue.Health{}, err
 	}
 	return report.Health(), nil
@@ -80,7 +93,7 @@ func (db *database) addStuckLock(ctx context.Context, report *core.Report) error
 		if !db.lastWrite().Equal(written) {
 			return nil
 		}
-		return l.transact("BEGIN IMMEDIATE", func() error { return nil })
+		return l.tryWriteLock()
 	})
 	if !isBusy(err) {
 		return err
@@ -98,6 +111,46 @@ func (db *database) addStuckLock(ctx context.Context, report *core.Report) error
 	return nil
 }
 
+// addLongReader adds a finding if the same reader is in the way of an oversized
+// log at two looks, readerPatience apart.
+func (db *database) addLongReader(ctx context.Context, report *core.Report) (found bool, err error) {
+	if report.Unreadable() {
+		return false, nil
+	}
+	first, found, err := db.findReader(ctx)
+	if !found {
+		return false, err
+	}
+	time.Sleep(readerPatience)
+	second, found, err := db.findReader(ctx)
+	if !found || second != first {
+		return false, err
+	}
+	report.Add(queue.Finding{
+		Code: queue.FindingLongReader, Severity: queue.Warning,
+		Detail: describeLongReader(db.log.bytes()),
+		Remedy: fmt.Sprintf("%s; fuser or lsof lists the processes that have %s open", endReader, db.path),
+	})
+	return true, nil
+}
+
+// findReader returns the position of a reader that keeps an oversized log from
+// being truncated.
+func (db *database) findReader(ctx context.Context) (position int64, found bool, err error) {
+	if db.log.bytes() < maxLogBytes {
+		return 0, false, nil
+	}
+	// This is repeated while another connection runs a checkpoint.
+	err = db.readWith(ctx, whileBusyBriefly, func(l *loan) (err error) {
+		position, found, err = l.truncateLog()
+		return err
+	})
+	if isBusy(err) || errors.Is(err, queue.ErrFull) || errors.Is(err, queue.ErrReadOnly) {
+		return 0, false, nil
+	}
+	return position, found, err
+}
+
 // lastWrite returns when a commit or a checkpoint last wrote. Unlike the
 // revision, it includes the application's own transactions.
 func (db *database) lastWrite() (last time.Time) {
@@ -110,8 +163,9 @@ func (db *database) lastWrite() (last time.Time) {
 }
 
 // addLowSpace applies the rule of space.checkGrowth: enqueues use the free pages of
-// the file, and then the disk down to reservedBytes.
-func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queue.HealthOptions) error {
+// the file, and then the disk down to reservedBytes. Beside a long reader every
+// page is written to the end of the log, so free pages do not help.
+func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queue.HealthOptions, longReader bool) error {
 	if report.Unreadable() {
 		return nil
 	}
@@ -133,7 +187,17 @@ func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queu
 	inUse := (pages - freePages) * db.writer.space.pageSize
 	reusable := freePages * db.writer.space.pageSize
 	unwritten := max(pages*db.writer.space.pageSize-size, 0) // only in the log so far
-	supply := core.Supply{Free: reusable + max(diskFree-unwritten-reservedBytes, 0), Used: diskUsed + unwritten - reusable, Floor: enqueueBytes}
+	log := db.log.bytes()
+	spare := diskFree - unwritten - reservedBytes
+	supply := core.Supply{Free: reusable + max(spare, 0), Used: diskUsed + unwritten - reusable, Floor: enqueueBytes}
+	detail := fmt.Sprintf("the database has %s of free pages, and the disk has", core.FormatBytes(reusable))
+	logShare := core.Share{Bytes: log, What: "write-ahead log"}
+	if longReader {
+		supply.Free -= reusable
+		detail = "the disk has"
+		logShare.What += ", which a long reader keeps from shrinking"
+		logShare.Remedy = endReader
+	}
 	if !supply.Low() {
 		return nil
 	}
@@ -141,14 +205,17 @@ func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queu
 	if err != nil {
 		return err
 	}
-	log := db.writer.space.logBytes()
 	shares, payloads := core.PayloadShares(usage)
 	shares = append(shares,
 		core.Share{Bytes: inUse - payloads, What: "records, indexes and other tables in the database"},
-		core.Share{Bytes: log, What: "write-ahead log"},
+		logShare,
 		core.Share{Bytes: diskUsed - size - log, What: "other files on the disk", Remedy: "delete other files on that disk"})
-	detail := fmt.Sprintf("the database has %s of free pages, and the disk has %s free, of which enqueues leave %s, so one of more than about %s is refused",
-		core.FormatBytes(reusable), core.FormatBytes(diskFree), core.FormatBytes(reservedBytes), core.FormatBytes(supply.Free))
-	report.Add(core.LowSpace(supply.Severity(), detail, shares, "enlarge the disk"))
+	detail += fmt.Sprintf(" %s free, of which enqueues leave %s, so one of more than about %s is refused",
+		core.FormatBytes(diskFree), core.FormatBytes(reservedBytes+unwritten), core.FormatBytes(supply.Free))
+	finding := core.LowSpace(supply.Severity(), detail, shares, "enlarge the disk")
+	if longReader && reusable+max(spare+log, 0) >= enqueueBytes {
+		finding.Remedy = endReader // until then, deleting messages only adds to the log
+	}
+	report.Add(finding)
 	return nil
 }

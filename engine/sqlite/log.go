@@ -86,7 +86,7 @@ func (w *writeAheadLog) syncRecovered(l *loan) error {
 	}
 	// If the dead writer's fsync failed, the kernel will not write those pages
 	// again. A checkpoint does. It is refused while another one is running.
-	err := l.checkpoint("PASSIVE")
+	_, err := l.checkpoint("PASSIVE")
 	if isBusy(err) || errors.Is(err, queue.ErrFull) || errors.Is(err, queue.ErrReadOnly) {
 		return nil
 	}
@@ -123,8 +123,14 @@ func (l *loan) identity() (id any) {
 	return id
 }
 
+type checkpointResult struct {
+	busy           bool  // another connection kept it from starting or finishing
+	frames, copied int64 // in the log, and of those in the database file
+}
+
 // checkpoint copies the log into the database file, as far as the other
 // connections allow.
-func (l *loan) checkpoint(mode string) error {
-	return l.run("PRAGMA main.wal_checkpoint("+mode+")", new(int64), new(int64), new(int64))
+func (l *loan) checkpoint(mode string) (r checkpointResult, err error) {
+	err = l.run("PRAGMA main.wal_checkpoint("+mode+")", &r.busy, &r.frames, &r.copied)
+	return r, err
 }

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/mount"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -62,6 +64,72 @@ func TestFullDisk(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A reader makes the log fill the disk. The database file must still be able to
+// take the pages that only the log has, or nothing could ever be committed again.
+func TestLongReaderFillsTheDisk(t *testing.T) {
+	mount.Need(t)
+	if !mount.Isolate(t) {
+		return
+	}
+	tmpfs := mount.Tmpfs
+	tmpfs.Options = "size=20m"
+	ctx, dir := t.Context(), mount.NewWorkspace(t).Mount(tmpfs).Dir
+	s := openStore(t, filepath.Join(dir, "queue.db"), nil)
+	// A reader that starts on an empty log allows no checkpoint at all.
+	execSQL(t, s.db.path, "PRAGMA wal_checkpoint(TRUNCATE)")
+	end := startReader(t, s)
+	must(t, errOf(s.Enqueue(ctx, "kept", sized(3<<20))))
+	wantRefusal := func(err error) {
+		t.Helper()
+		wantError(t, err, queue.ErrFull)
+		if !strings.Contains(err.Error(), "long reader") {
+			t.Fatalf("the error does not name the reader: %v", err)
+		}
+	}
+	var err error
+	for err == nil {
+		err = cycle(ctx, s, sized(256<<10))
+	}
+	wantRefusal(err)
+	wantRefusal(errOf(s.Enqueue(ctx, "q", sized(15<<20))))
+
+	// Commits that add no pages go on for longer.
+	for err = nil; err == nil; {
+		err = cmp.Or(s.Pause(ctx, "q", queue.PauseOptions{}), s.Resume(ctx, "q", queue.ResumeOptions{}))
+	}
+	wantRefusal(err)
+	h, err := s.Health(ctx, queue.HealthOptions{})
+	must(t, err)
+	if len(h.Findings) != 2 || h.Severity() != queue.Problem {
+		t.Fatalf("got %+v, want low_space and long_reader", h.Findings)
+	}
+	for _, f := range h.Findings {
+		if !strings.Contains(f.Detail, "long reader") || !strings.HasPrefix(f.Remedy, endReader) || strings.Contains(f.Remedy, "enlarge") {
+			t.Errorf("got %+v, want only the advice to end the reader", f)
+		}
+	}
+
+	end()
+	commitUntilShrunk(t, s)
+	must(t, s.Verify(ctx))
+}
+
+// A write that fails leaves the log's file longer.
+func TestOversizedEnqueueLeavesRoomForACheckpoint(t *testing.T) {
+	testrun.NeedFull(t, "fills a second disk")
+	mount.Need(t)
+	if !mount.Isolate(t) {
+		return
+	}
+	tmpfs := mount.Tmpfs
+	tmpfs.Options = "size=10m"
+	ctx, dir := t.Context(), mount.NewWorkspace(t).Mount(tmpfs).Dir
+	s := openStore(t, filepath.Join(dir, "queue.db"), nil)
+	must(t, errOf(s.Enqueue(ctx, "q", sized(256<<10))))
+	wantError(t, errOf(s.Enqueue(ctx, "q", sized(12<<20))), queue.ErrFull)
+	commitUntilShrunk(t, s)
 }
 
 func TestLogEvents(t *testing.T) {

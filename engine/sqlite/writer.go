@@ -19,6 +19,7 @@ import (
 type writer struct {
 	db         *database
 	space      *space
+	shrinker   shrinker
 	statements statementCache
 	usage      lockUsage
 	batcher    *groupcommit.Batcher[*call]
@@ -41,6 +42,13 @@ type call struct {
 	retry bool // the batch did not fit on the disk
 }
 
+func (c *call) payloadBytes() (total int64) {
+	for _, size := range c.op.Payloads {
+		total += int64(size)
+	}
+	return total
+}
+
 // loneWait is how long a lone caller waits for a connection itself, unable to
 // notice its context. After that a goroutine waits for it.
 const loneWait = 10 * time.Millisecond
@@ -54,10 +62,7 @@ func newWriter(db *database, s *space) *writer {
 func (w *writer) submit(ctx context.Context, c *call) error {
 	ctx, cancel := w.db.limitWait(ctx)
 	defer cancel()
-	cost := groupcommit.Cost{Exclusive: true}
-	for _, size := range c.op.Payloads {
-		cost.Bytes += int64(size)
-	}
+	cost := groupcommit.Cost{Exclusive: true, Bytes: c.payloadBytes()}
 	err := w.submitUntilServed(ctx, c, cost)
 	if c.retry && errors.Is(err, queue.ErrFull) {
 		// Run alone, so that an enqueue that does not fit cannot fail an ack.
@@ -176,25 +181,25 @@ func (w *writer) Serve(batch []*call) {
 	err := w.apply(batch)
 	w.rollback()
 	if err == nil {
-		w.space.limitLog(w.loan)
+		w.shrinker.afterTransaction(w.loan, &w.db.log)
 		return
 	}
 	w.tables = nil
 	if u, ok := errors.AsType[*queue.UncertainError](err); ok {
 		reportUncertain(batch, u)
 		if w.space.exhausted() { // SQLite reports an I/O error if it cannot index a longer log
-			checkpointAndWait(w.loan, "RESTART")
+			_ = w.db.log.makeRoom(w.loan) // the calls are uncertain, not refused
 		}
 		return
 	}
 	// Refusals are void too: they may depend on an earlier call of the batch.
 	full := errors.Is(err, queue.ErrFull)
+	if full {
+		err = cmp.Or(w.db.log.makeRoom(w.loan), err)
+	}
 	for _, c := range batch {
 		c.err = fromCore(err)
 		c.retry = full
-	}
-	if full {
-		checkpointAndWait(w.loan, "RESTART")
 	}
 }
 
@@ -221,6 +226,7 @@ func (w *writer) apply(batch []*call) error {
 	tx := w.db.newTx(t)
 	force := false
 	enqueues := false
+	payloadBytes := int64(0)
 	for _, c := range batch {
 		c.err = fromCore(tx.Update(c.op.Apply))
 		if w.conn.failed != nil {
@@ -228,9 +234,13 @@ func (w *writer) apply(batch []*call) error {
 		}
 		force = force || c.force
 		enqueues = enqueues || c.op.Kind == core.Enqueue
+		payloadBytes += c.payloadBytes()
 	}
 	if !tx.Changed() && !force {
 		_, err := t.Flush(func(string) bool { return false })
+		return err
+	}
+	if err := w.space.checkLogGrowth(w.conn, w.db.log.bytes(), payloadBytes, enqueues); err != nil {
 		return err
 	}
 	t.Writers = recordCommit(t.Writers, w.name, tx.Base+1)
@@ -243,16 +253,15 @@ func (w *writer) apply(batch []*call) error {
 // save writes the changes, and refuses them if they add pages that do not fit on
 // the disk.
 func (w *writer) save(enqueues bool) error {
-	// Unlike most pragmas, this one is evaluated each time it runs.
-	const pageCount = "PRAGMA page_count"
-	var before, after int64
-	if err := w.conn.Query(pageCount, nil, []any{&before}, nil); err != nil {
+	before, err := pageCount(w.conn)
+	if err != nil {
 		return err
 	}
 	if err := w.tables.Save(); err != nil {
 		return err
 	}
-	if err := w.conn.Query(pageCount, nil, []any{&after}, nil); err != nil {
+	after, err := pageCount(w.conn)
+	if err != nil {
 		return err
 	}
 	if after <= before {

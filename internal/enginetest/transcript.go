@@ -39,7 +39,7 @@ var sentinels = []error{
 
 // engineFindings lists the findings that do not follow from a store's records.
 var engineFindings = []queue.FindingCode{
-	queue.FindingLowSpace, queue.FindingStuckLock, queue.FindingNeedsRecovery, queue.FindingReplicas,
+	queue.FindingLowSpace, queue.FindingStuckLock, queue.FindingLongReader, queue.FindingNeedsRecovery, queue.FindingReplicas,
 	queue.FindingAsyncReplicas, queue.FindingNoSentinel, queue.FindingWriteDenied,
 }
 

@@ -1158,7 +1158,7 @@ export interface components {
             since?: string;
         };
         /** @enum {string} */
-        FindingCode: "unclaimed" | "paused" | "limited" | "unreadable" | "queue_full" | "importing" | "overdue_leases" | "overdue_ticks" | "unhandled_kind" | "suspect_clock" | "low_space" | "stuck_lock" | "needs_recovery" | "too_few_replicas" | "unavailable" | "damaged_index" | "async_replicas" | "no_sentinel" | "damaged_payload" | "no_progress" | "long_pause" | "write_denied";
+        FindingCode: "unclaimed" | "paused" | "limited" | "unreadable" | "queue_full" | "importing" | "overdue_leases" | "overdue_ticks" | "unhandled_kind" | "suspect_clock" | "low_space" | "stuck_lock" | "long_reader" | "needs_recovery" | "too_few_replicas" | "unavailable" | "damaged_index" | "async_replicas" | "no_sentinel" | "damaged_payload" | "no_progress" | "long_pause" | "write_denied";
         FlowIn: {
             /** @description messages to run before this one; a flow has at most 5,000 messages and 16 levels */
             children?: components["schemas"]["FlowIn"][];

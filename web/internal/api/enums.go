@@ -20,7 +20,7 @@ var enums = map[string][]string{
 	"ErrorCode": errorCodes(),
 	"FindingCode": {
 		"unclaimed", "paused", "limited", "unreadable", "queue_full", "importing", "overdue_leases", "overdue_ticks", "unhandled_kind",
-		"suspect_clock", "low_space", "stuck_lock", "needs_recovery", "too_few_replicas", "unavailable", "damaged_index",
+		"suspect_clock", "low_space", "stuck_lock", "long_reader", "needs_recovery", "too_few_replicas", "unavailable", "damaged_index",
 		"async_replicas", "no_sentinel", "damaged_payload", "no_progress", "long_pause", "write_denied",
 	},
 	"HistoryRange": {"hour", "day"},

@@ -99,7 +99,7 @@ func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, e
 
 // takesWriteLock recognizes how the engine takes the lock without BeginTx.
 func takesWriteLock(query string) bool {
-	return query == "BEGIN IMMEDIATE" || strings.HasSuffix(query, "journal_mode = WAL")
+	return query == "BEGIN IMMEDIATE" || strings.HasSuffix(query, "journal_mode = WAL") || strings.HasSuffix(query, "wal_checkpoint(TRUNCATE)")
 }
 
 // IsValid is called when the connection returns to the pool.
