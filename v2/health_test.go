@@ -240,6 +240,17 @@ func TestHealthSaysWhatUsesSpace(t *testing.T) {
 	})
 }
 
+func TestHealthCountsRetainedPayloadsOfAnEmptyQueue(t *testing.T) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
+		m := storetest.SizedMessage("a", 64<<10)
+		m.Retention = time.Hour
+		mustEnqueue(t, sc.Store, "done", m)
+		finishOne(t, sc.Store, "done")
+		sc.disk.SetFree(filestore.DefaultMinFreeBytes)
+		wantMentions(t, sc.wantHealth(t, sc.Store, "warning low_space"), "64 KiB of retained messages", "holdfast forget done")
+	})
+}
+
 func TestHealthCountsInodes(t *testing.T) {
 	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		sc.disk.SetSpace(fsguard.Space{Type: "btrfs"})

@@ -62,7 +62,9 @@ type Share struct {
 // PayloadShares returns the shares of live, failed and retained payloads, and
 // their sum.
 func PayloadShares(usage []Usage) (shares []Share, total int64) {
-	live := payloadShare(usage, "pending and processing", "run workers to finish the pending messages, or delete them (holdfast clear %s)", func(u Usage) int64 { return u.Live })
+	const finish = "run workers to finish the pending messages, or delete them (holdfast clear %[1]s), " +
+		"and then forget those that have a retention (holdfast forget %[1]s --until 0s)"
+	live := payloadShare(usage, "pending and processing", finish, func(u Usage) int64 { return u.Live })
 	failed := payloadShare(usage, "failed", "reprocess the failed messages, or delete them (holdfast purge %s --all)", func(u Usage) int64 { return u.Failed })
 	retained := payloadShare(usage, "retained", "delete the finished messages early (holdfast forget %s --until 0s)", func(u Usage) int64 { return u.Retained })
 	return []Share{live, failed, retained}, live.Bytes + failed.Bytes + retained.Bytes
@@ -127,14 +129,21 @@ func FormatBytes(n int64) string {
 // StoreUsage returns the usage of every queue, given the report that examine
 // returned for o. Space is shared, so the selection of queues does not apply.
 func StoreUsage(ctx context.Context, report *Report, o queue.HealthOptions, examine func(context.Context, queue.HealthOptions) (*Report, error)) ([]Usage, error) {
-	if len(o.Queues) == 0 {
+	if len(o.Queues) > 0 {
+		var err error
+		report, err = examine(ctx, queue.HealthOptions{})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if len(report.empty) == 0 {
 		return report.Usage, nil
 	}
-	all, err := examine(ctx, queue.HealthOptions{})
+	rest, err := examine(ctx, queue.HealthOptions{Queues: report.empty})
 	if err != nil {
 		return nil, err
 	}
-	return all.Usage, nil
+	return slices.Concat(report.Usage, rest.Usage), nil
 }
 
 // Unreadable reports whether the store could not be read, so that an engine need

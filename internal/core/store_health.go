@@ -23,6 +23,10 @@ type Usage struct {
 type Report struct {
 	Findings []queue.Finding
 	Usage    []Usage // of the selected queues that have payloads, largest first
+
+	// empty lists the queues that were not examined, because they have no live or
+	// failed messages. They may still retain payloads.
+	empty []string
 }
 
 // StatusFunc is an engine's Status method.
@@ -54,8 +58,13 @@ func (r *Report) examine(ctx context.Context, s *Client, status StatusFunc, o qu
 		if err != nil {
 			return err
 		}
-		maps.DeleteFunc(all.Queues, func(_ string, q queue.QueueStatus) bool { return q.Complete() && q.Failed == 0 })
-		names = slices.Sorted(maps.Keys(all.Queues))
+		for _, name := range slices.Sorted(maps.Keys(all.Queues)) {
+			if q := all.Queues[name]; q.Complete() && q.Failed == 0 {
+				r.empty = append(r.empty, name)
+			} else {
+				names = append(names, name)
+			}
+		}
 	}
 	facts, err := read(ctx, s, nil, call("storeFacts"), func(tx *Tx) (StoreFacts, error) { return tx.storeFacts(), nil })
 	if err != nil {
