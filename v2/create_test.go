@@ -81,6 +81,7 @@ func TestCreateDestinations(t *testing.T) {
 		}, want: queue.ErrUnsafe, names: disk.NamespaceDir},
 		{name: "a directory that the world may write", prepare: mode(0o707), want: queue.ErrUnsafe, names: "0707"},
 		{name: "a directory that the group may write", prepare: mode(0o770), want: queue.ErrUnsafe, names: "0770"},
+		{name: "a volume with fsGroup", prepare: mode(0o775 | fs.ModeSetgid), want: queue.ErrUnsafe, names: "Options.AllowUnsafeRoot"},
 		{name: "a sticky world-writable directory", prepare: mode(0o777 | fs.ModeSticky), want: queue.ErrUnsafe, names: "0777"},
 		{name: "a directory that others may write, allowed", prepare: mode(0o777), o: holdfast.Options{AllowUnsafeRoot: true}},
 	} {

@@ -25,7 +25,8 @@ type Options struct {
 	MinFreeBytes int64
 
 	// AllowUnsafeRoot accepts a directory that belongs to another user or that
-	// others can write. New files have mode 0600, which may lock that user out.
+	// others can write, such as a volume with Kubernetes' fsGroup. All of them can
+	// then change messages. New files have mode 0600, which may lock the owner out.
 	// Zero: such a directory is queue.ErrUnsafe. OpenReadOnly checks only the mode.
 	AllowUnsafeRoot bool
 

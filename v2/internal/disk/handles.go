@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -118,7 +117,7 @@ func openRoot(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (fsguard.
 	if err := checkLocal(root, dir); err != nil {
 		return nil, fsguard.Info{}, errors.Join(err, root.Close())
 	}
-	info, err := checkOwner(root, allowUnsafe, readOnly)
+	info, err := checkOwner(root, root, allowUnsafe, readOnly)
 	if err != nil {
 		return nil, info, errors.Join(err, root.Close())
 	}
@@ -132,7 +131,7 @@ func openNamespace(root fsguard.Dir, allowUnsafe, readOnly bool) (fsguard.Dir, f
 	if err != nil {
 		return nil, fsguard.Info{}, err
 	}
-	info, err := checkOwner(namespace, allowUnsafe, readOnly)
+	info, err := checkOwner(root, namespace, allowUnsafe, readOnly)
 	if err != nil {
 		return nil, info, errors.Join(err, namespace.Close())
 	}
@@ -149,22 +148,6 @@ func checkLocal(root fsguard.Dir, dir string) error {
 		return fmt.Errorf("%s is on %s, a network filesystem, where locks and syncs cannot be trusted: %w", dir, space.Type, ErrFilesystem)
 	}
 	return nil
-}
-
-// checkOwner returns the metadata of d. It refuses a directory that others may
-// write and, unless readOnly is set, one that belongs to another user.
-func checkOwner(d fsguard.Dir, allowUnsafe, readOnly bool) (fsguard.Info, error) {
-	info, err := d.Info()
-	if err != nil || allowUnsafe {
-		return info, err
-	}
-	if uid := uint32(os.Geteuid()); info.UID != uid && !readOnly {
-		return info, fmt.Errorf("%s is owned by user %d, but this process runs as user %d: %w", d.Name(), info.UID, uid, queue.ErrUnsafe)
-	}
-	if perm := info.Mode.Perm(); perm&0o022 != 0 {
-		return info, fmt.Errorf("%s is writable by other users (mode %04o): %w", d.Name(), perm, queue.ErrUnsafe)
-	}
-	return info, nil
 }
 
 // OpenDir opens a directory of the store.

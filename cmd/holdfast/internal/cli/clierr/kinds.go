@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"strings"
-	"syscall"
 
 	"example.com/holdfast/cmd/holdfast/internal/server"
 	"example.com/holdfast/internal/core"
@@ -195,15 +193,4 @@ func AdviceFor(k Kind, err error) string {
 		return "check the URL, and that the server and any required replicas are running"
 	}
 	return ""
-}
-
-// WritableByOthers reports whether the current user owns dir and others can
-// write to it, so that chmod would fix it.
-func WritableByOthers(dir string) bool {
-	info, err := os.Stat(dir)
-	if err != nil || info.Mode().Perm()&0o022 == 0 {
-		return false
-	}
-	st, ok := info.Sys().(*syscall.Stat_t)
-	return ok && int(st.Uid) == os.Geteuid()
 }

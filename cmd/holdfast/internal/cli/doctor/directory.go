@@ -3,6 +3,7 @@
 package doctor
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +15,8 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/filestore"
+	holdfast "example.com/holdfast/v2"
 )
 
 // A noDirectoryError reports that the directory to test is missing or is a
@@ -91,9 +94,12 @@ func mountCommand(sess *session.Session, m *mountInfo) string {
 
 // failureHint returns the command to suggest after check c has failed.
 func failureHint(sess *session.Session, r examReport, c checkResult) string {
+	if c.Name == "owner" {
+		if dirs := dirsToMakePrivate(r.CheckedDir); len(dirs) > 0 {
+			return sess.Suggest("chmod 700 %s", dirs)
+		}
+	}
 	switch {
-	case c.Name == "owner" && clierr.WritableByOthers(r.CheckedDir):
-		return sess.Suggest("chmod 700 %s", r.CheckedDir)
 	case c.Name == "owner", c.Name == "private_modes":
 		return sess.Suggest("ls -ld %s", r.CheckedDir)
 	case c.Errno == "EROFS", r.Mount != nil && slices.Contains(r.Mount.Options, "ro"):
@@ -102,4 +108,17 @@ func failureHint(sess *session.Session, r examReport, c checkResult) string {
 		return sess.Suggest("ls -ld %s", r.CheckedDir)
 	}
 	return sess.Suggest("df %s", r.CheckedDir)
+}
+
+// dirsToMakePrivate returns the directories on which chmod 700 would make the
+// engine accept dir, or nil if that would not help.
+func dirsToMakePrivate(dir string) []string {
+	s, err := holdfast.OpenReadOnly(context.Background(), dir, nil)
+	if err == nil {
+		_ = s.Close() // only opened
+	}
+	if shared, ok := errors.AsType[*filestore.SharedDirError](err); ok {
+		return shared.Own
+	}
+	return nil
 }

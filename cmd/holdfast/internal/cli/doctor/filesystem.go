@@ -30,7 +30,7 @@ var filesystemTests = []test{
 		Name: "owner", Required: true,
 		Description: "read the directory's owner and mode",
 		Purpose:     "keeping other users out of the store",
-		Remedy:      "use a directory that you own and that only you can write to",
+		Remedy:      "use a directory that you own and that only you can write to; or add --allow-unsafe-root if you trust all who can write there",
 	}, run: (*checker).owner},
 }
 

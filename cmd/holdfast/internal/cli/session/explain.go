@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/server"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -35,6 +36,14 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 	}
 	if e, ok := errors.AsType[core.RemedyError](err); ok && f.Advice == "" && !f.External {
 		text = strings.Replace(text, "; "+e.Remedy(), "", 1) // it follows as advice or as a command
+	}
+	if shared, ok := errors.AsType[*filestore.SharedDirError](err); ok {
+		advice, chmod := shared.Advice("add --allow-unsafe-root to each command")
+		text = strings.Replace(text, shared.Error(), shared.Reason+"; "+advice, 1)
+		if len(chmod) == 0 {
+			return text, ""
+		}
+		return text, sess.Suggest("chmod 700 %s", chmod)
 	}
 	if flow, ok := errors.AsType[*queue.FailedFlowError](err); ok {
 		root := flow.Root // its ID alone may select another message

@@ -12,7 +12,6 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
-	"example.com/holdfast/queue"
 )
 
 // Suggest returns a command that a shell can run as printed:
@@ -115,8 +114,6 @@ func (sess *Session) NextCommand(k clierr.Kind, f clierr.Details) string {
 	switch {
 	case f.External:
 		return ""
-	case k.Err == queue.ErrUnsafe && clierr.WritableByOthers(sess.Dir):
-		return sess.Suggest("chmod 700 %s", sess.Dir)
 	case f.Run != "":
 		return f.Run
 	case sess.Command == "holdfast verify" && strings.HasPrefix(k.Next, sess.Command),
