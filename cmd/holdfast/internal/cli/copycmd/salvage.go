@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,7 +27,7 @@ const lostSuffix = ".lost-and-found.ndjson"
 // SalvageCommand returns the salvage command.
 func SalvageCommand(sess *session.Session) *cobra.Command {
 	c := &command{Session: sess}
-	var from, to, lost string
+	var from, to, lost, tables string
 	cmd := &cobra.Command{
 		Use:   "salvage --from URL --to URL",
 		Short: "Move what is left of a damaged store into a new one",
@@ -41,57 +42,96 @@ a lost-and-found file. All queues start paused.
 The destination is created if it is missing, and cannot be used until it has
 been verified. After an interruption, run the same command to start over.
 
+If the store is in your application's SQLite database, add --tables-from with
+that file. The new database then has the application's tables too, and the
+report ends with a command that puts it in the damaged one's place.
+
 To keep a password off the command line, put that URL in HOLDFAST_STORE and omit
 its flag.`,
 		Example: `  holdfast salvage --from ./jobs --to ./jobs-new
-  holdfast salvage --from sqlite:jobs.db --to sqlite:new.db --lost-and-found lost.ndjson`,
+  holdfast salvage --from sqlite:jobs.db --to sqlite:new.db --lost-and-found lost.ndjson
+  holdfast salvage --from sqlite:app.db --to sqlite:new.db --tables-from app.db`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.parseStores(from, to); err != nil {
 				return err
 			}
-			return c.explain(c.salvage(cmd.Context(), cmp.Or(lost, cmp.Or(c.to.Path(), "holdfast")+lostSuffix)), salvageRemedies)
+			return c.explain(c.salvage(cmd.Context(), tables, cmp.Or(lost, cmp.Or(c.to.Path(), "holdfast")+lostSuffix)), salvageRemedies)
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&from, "from", "", "the `URL` of the damaged store")
 	flags.StringVar(&to, "to", "", "the `URL` of the new store")
 	flags.StringVar(&lost, "lost-and-found", "", "write the lost-and-found file to `PATH` (default: the new store's path, or \"holdfast\", and "+lostSuffix+")")
+	flags.StringVar(&tables, "tables-from", "", "also copy the application's own tables from the SQLite database `FILE`")
 	return cmd
 }
 
-func (c *command) salvage(ctx context.Context, lost string) error {
+func (c *command) salvage(ctx context.Context, tables, lost string) error {
 	if c.from.Raw() == c.to.Raw() {
 		return clierr.Usagef("--to must be a new store, not the damaged one")
 	}
 	if err := cmp.Or(salvage.CheckOutside("--to", c.to.Path(), c.from.Path()), salvage.CheckLostPath("--lost-and-found", lost, c.from.Path())); err != nil {
 		return err
 	}
-	c.Select(c.from)
-	source, err := storeurl.OpenDamaged(ctx, c.from.Raw(), c.StoreOptions())
+	var report transfer.SalvageReport
+	var err error
+	if tables == "" {
+		report, err = c.fill(ctx, lost)
+	} else {
+		report, err = c.salvageWithTables(ctx, tables, lost)
+	}
 	if err != nil {
 		return err
 	}
-	defer source.Close() // only read
-	target, err := c.openTarget(ctx, true)
-	if err != nil {
-		return err
-	}
-	defer target.Close() // every commit is durable already
-
-	report, err := transfer.Salvage(ctx, source, target, lost, transfer.Options{Progress: c.progress})
-	if err != nil {
-		return err
+	replace := ""
+	if c.from.Engine() == storeurl.SQLite && sameFile(tables, c.from.Path()) {
+		replace, err = replaceCommand(tables, c.to.Path())
+		if err != nil {
+			return err
+		}
 	}
 	if c.JSON {
 		c.PrintJSON(struct {
 			transfer.SalvageReport
 			File string `json:"lost_and_found_file"`
-		}{report, lost})
+			Run  string `json:"run,omitempty"`
+		}{report, lost, replace})
 		return nil
 	}
 	c.printSalvage(report, lost)
+	if replace != "" {
+		c.Printf("resume each queue when you are ready; to put the new database in the old one's place, with all programs stopped, run: %s\n", display.Printable(replace))
+		return nil
+	}
+	if c.from.Engine() == storeurl.SQLite && tables == "" {
+		c.Printf("only the queues were copied; if the database has your own tables too, salvage it into another new one with --tables-from %s\n",
+			display.Printable(display.ShellQuote(c.from.Path())))
+	}
+	c.Printf("resume each queue when you are ready, and point your clients at %s\n", display.Printable(c.to.String()))
 	return nil
+}
+
+// fill salvages the source into the destination, and closes both.
+func (c *command) fill(ctx context.Context, lost string) (transfer.SalvageReport, error) {
+	c.Select(c.from)
+	source, err := storeurl.OpenDamaged(ctx, c.from.Raw(), c.StoreOptions())
+	if err != nil {
+		return transfer.SalvageReport{}, err
+	}
+	defer source.Close() // only read
+	target, err := c.openTarget(ctx, true)
+	if err != nil {
+		return transfer.SalvageReport{}, err
+	}
+	defer target.Close() // every commit is durable already
+	return transfer.Salvage(ctx, source, target, lost, transfer.Options{Progress: c.progress})
+}
+
+func sameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
 // shownDamage is the number of defects that are printed. JSON output has all.
@@ -138,7 +178,6 @@ func (c *command) printSalvage(r transfer.SalvageReport, lost string) {
 	if len(r.Damage) > 0 {
 		c.Printf("keep the damaged store until you know that nothing you need is missing\n")
 	}
-	c.Printf("resume each queue when you are ready, and point your clients at %s\n", display.Printable(c.to.String()))
 }
 
 const startOver = "run the same command again"
