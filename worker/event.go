@@ -91,7 +91,7 @@ type Event struct {
 
 	Action     Action        // requested by the handler; empty if it has not returned
 	Failures   uint64        // of the message since its checkpoint last changed, including this one
-	Expiries   uint64        // of a reaped message
+	Expiries   uint64        // of a reaped message since its checkpoint last changed
 	Delay      time.Duration // see the event's kind
 	FailedName string        // set if the message is now failed
 	Elapsed    time.Duration // how long the handler or the slow call ran

@@ -99,7 +99,7 @@ func (rp *reaper) reaped(o queue.ReapOptions, returned []queue.Returned, err err
 			why = fmt.Errorf("%w: %w", why, ErrCancelled)
 		}
 		rp.events.emit(Event{
-			Kind: EventReaped, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Expiries: r.Expiries,
+			Kind: EventReaped, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Expiries: r.Expiries - r.UncountedExpiries,
 			FailedName: r.FailedName, Err: why,
 		}, "")
 		rp.renewIfOwn(r)

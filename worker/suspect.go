@@ -161,7 +161,7 @@ func (iso *isolation) mayBeLate(m *claim) bool {
 
 func (iso *isolation) emitSuspect(kind EventKind, m *claim) {
 	e := eventFor(kind, m)
-	e.Expiries = m.d.Expiries
+	e.Expiries = m.d.Expiries - m.d.UncountedExpiries
 	e.Count = iso.slots.working()
 	iso.events.emit(e, "")
 }

@@ -229,6 +229,7 @@ func (a *attempt) RunStep(name, parent string, run func() error) (err error) {
 		dead := a.dead
 		if !succeeded && !dead {
 			delete(a.unsaved, name)
+			a.events = append(a.events, fmt.Sprintf("step %q did not finish", name))
 		}
 		a.run.mu.Unlock()
 		if dead {

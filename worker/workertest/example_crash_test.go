@@ -166,7 +166,7 @@ func ExampleCrash_sleep() {
 	fmt.Println(test(func(b *bank) worker.Handler[int] { return b.payByValue }))
 	// Output:
 	// without a crash: the check failed: charged [wallet card]
-	//   attempt 1: saved step "wallet"; saved sleep "month"; warning: step "card" failed and never succeeded, so it runs again after this wait; if it must not, let the step succeed with the failure as its result
+	//   attempt 1: step "card" did not finish; saved step "wallet"; saved sleep "month"; warning: step "card" failed and never succeeded, so it runs again after this wait; if it must not, let the step succeed with the failure as its result
 	//   attempt 2: saved step "card"; saved the ack
 	// <nil>
 }
