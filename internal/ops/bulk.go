@@ -15,8 +15,8 @@ import (
 type Target struct {
 	Queue, ID, Namespace, FailedName string
 
-	// These are passed to Reprocess. Set them only for a message that the user
-	// has named.
+	// These accept a parent that has lost a child, and a doubtful message. Set them
+	// only for a message that the user has named.
 	WithoutChildren, AcceptDoubtful bool
 
 	FromStart bool // passed to Reprocess
@@ -33,6 +33,10 @@ type Target struct {
 func (t Target) Ref() queue.Ref {
 	return queue.Ref{Queue: t.Queue, ID: t.ID, Generation: t.failure.Generation}
 }
+
+// Protected reports whether [Action.Step] leaves t alone because it is doubtful:
+// reprocessing it may repeat finished work, and purging it may lose unfinished work.
+func (t Target) Protected() bool { return t.doubtful && !t.AcceptDoubtful }
 
 // Select returns targets for all the failed messages that match f.
 func Select(ctx context.Context, s queue.Store, f Filter) ([]Target, error) {
@@ -92,15 +96,12 @@ var refusals = []error{queue.ErrNotFailed, queue.ErrInFlight, queue.ErrWaiting, 
 // running worker gets the messages of a key in order. Step reports each target that
 // is done (with nil) or refused. It returns the others, also with an error.
 func (a Action) Step(ctx context.Context, s queue.Store, targets []Target, report func(Target, error)) ([]Target, error) {
-	if a == Reprocess { // the store would refuse these too, but one per call
-		targets = slices.DeleteFunc(targets, func(t Target) bool {
-			refused := t.doubtful && !t.AcceptDoubtful
-			if refused {
-				report(t, queue.ErrDoubtful)
-			}
-			return refused
-		})
-	}
+	targets = slices.DeleteFunc(targets, func(t Target) bool {
+		if t.Protected() {
+			report(t, queue.ErrDoubtful)
+		}
+		return t.Protected()
+	})
 	slices.SortStableFunc(targets, func(a, b Target) int { return cmp.Or(a.stage-b.stage, cmp.Compare(a.seq, b.seq)) })
 	later := max(0, len(targets)-batchSize)
 	if a == Reprocess {

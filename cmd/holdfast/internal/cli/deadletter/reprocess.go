@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -61,7 +62,8 @@ func PurgeCommand(sess *session.Session) *cobra.Command {
 		Use:   "purge {QUEUE ID... | [QUEUE] FILTER... | [QUEUE] --all}",
 		Short: "Delete failed messages",
 		Long: `Delete failed messages permanently. On a terminal, a filter or --all asks for
-confirmation. Messages that fail after the question are kept.
+confirmation. Messages that fail after the question are kept. A filter and --all
+also keep the messages that "holdfast salvage" has marked as doubtful.
 
 ` + selectionHelp,
 		Example: `  holdfast purge mail welcome-ann
@@ -120,6 +122,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 				return b.applyNamed(ctx, s, args[0], args[1:])
 			}
 			targets, err := ops.Select(ctx, s, filter)
+			affected := len(slices.DeleteFunc(slices.Clone(targets), ops.Target.Protected))
 			switch {
 			case err != nil:
 				return err
@@ -129,7 +132,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 				}
 				run := b.sess.Suggest("holdfast ls --state failed --namespace %s {store}", b.Namespace)
 				return clierr.With(clierr.Nothingf("no failed message matches"), clierr.Details{Namespace: b.Namespace, Run: run})
-			case b.confirm != nil && !b.confirm(len(targets)):
+			case b.confirm != nil && affected > 0 && !b.confirm(affected):
 				return fmt.Errorf("nothing was %s: %w", b.verb, clierr.ErrDeclined)
 			}
 			return b.apply(ctx, s, targets)
@@ -197,7 +200,7 @@ func (b *bulk) apply(ctx context.Context, s session.Store, targets []ops.Target)
 		b.sess.Note("child_lost", "skipped %s whose required child expired, or was cancelled or purged", display.Plural(int64(parents), "parent"))
 	}
 	if doubtful > 0 {
-		b.sess.Note("doubtful", "skipped %s that may have been finished or replaced; to reprocess one, give its queue and ID", display.Plural(int64(doubtful), "salvaged message"))
+		b.sess.Note("doubtful", "skipped %s that may or may not have been finished; to reprocess or purge one, give its queue and ID", display.Plural(int64(doubtful), "salvaged message"))
 	}
 	if gone > 0 {
 		b.sess.Report(clierr.Wrapf(queue.ErrNotFailed, "skipped %s that someone else reprocessed or purged first", display.Plural(int64(gone), "message")))

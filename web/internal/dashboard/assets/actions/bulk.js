@@ -29,7 +29,9 @@ const operations = [
     verb: "Purge",
     past: "Purged",
     path: "purge-selection",
-    effect: "Each is deleted with its payload. This cannot be undone.",
+    effect:
+      "Each is deleted with its payload. This cannot be undone. " +
+      "Messages that a salvage has marked as doubtful are kept.",
     danger: true,
   },
 ];
@@ -41,7 +43,7 @@ const explanations = {
   child_lost:
     "a required child expired, or was cancelled or purged. To run such a parent anyway, open it and choose “Run without children”.",
   doubtful:
-    "it was salvaged, and may have been finished or replaced. To run such a message anyway, open it and reprocess it.",
+    "it was salvaged, and may or may not have been finished. To reprocess or purge such a message, open it.",
 };
 
 function Progress({ progress: { done, skipped, remaining, reasons } }) {
