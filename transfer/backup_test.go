@@ -205,10 +205,12 @@ func TestRestoreChecksRecordsAgainstEachOther(t *testing.T) {
 	check(w.Write(backupEntry{Record: core.Record{Key: "slot q a", Value: core.Slot{Pending: m}}}))
 	check(w.Write(backupEntry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: 7}}}))
 	check(w.Close(backupEnd{}))
-	to := must(holdfast.Create(ctx, filepath.Join(t.TempDir(), "to"), nil))
-	defer to.Close()
-	wantError(t, errOf(Restore(ctx, &b, to, Options{})), queue.ErrCorrupt)
-	wantClosed(t, to)
+	forEngines(t, func(t *testing.T, create func() store) {
+		to := create()
+		wantError(t, errOf(Restore(ctx, bytes.NewReader(b.Bytes()), to, Options{})), ErrBackup)
+		wantClosed(t, to)
+		restoreInto(to, backupOf(fill(memory.New(nil)), Options{}), Options{})
+	})
 }
 
 // The Unwrap of every engine leads to its own type, and so to its records.

@@ -3,6 +3,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,9 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 )
 
@@ -25,8 +26,8 @@ const partialSuffix = ".holdfast-partial"
 // On nil the file is durable. After an error or a crash, path is missing or holds
 // a complete backup. A crash may also leave path + ".holdfast-partial", which the
 // next backup to path removes. BackupFile returns queue.ErrExists if path exists
-// or another backup is writing it, and queue.ErrInvalid if it ends in a slash or is
-// inside the store.
+// or another backup is writing it, and queue.ErrInvalid if it ends in a slash, is
+// inside the store, or names a file of its SQLite database, such as its journal.
 func BackupFile(ctx context.Context, from queue.Store, path string, o Options) (BackupReport, error) {
 	if _, name := filepath.Split(path); name == "" {
 		return BackupReport{}, fmt.Errorf("%q has no file name: %w", path, queue.ErrInvalid)
@@ -35,9 +36,16 @@ func BackupFile(ctx context.Context, from queue.Store, path string, o Options) (
 	if err != nil {
 		return BackupReport{}, err
 	}
+	src, err := endpointOf(from)
+	if err != nil {
+		return BackupReport{}, err
+	}
+	database := src.DatabaseFile()
+	if err := cmp.Or(salvage.CheckOutside("path", path, database), salvage.CheckOutside("path", path+partialSuffix, database)); err != nil {
+		return BackupReport{}, err
+	}
 	fsys := fsguard.OS()
-	file, _ := filestore.As(from)
-	if file, ok := file.(interface{ Location() (fsguard.FS, string) }); ok {
+	if file, ok := src.file.(interface{ Location() (fsguard.FS, string) }); ok {
 		var store string
 		fsys, store = file.Location()
 		if err := checkOutside(fsys, store, path); err != nil {

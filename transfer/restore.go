@@ -52,7 +52,11 @@ func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupRe
 	if err != nil {
 		return BackupReport{}, err
 	}
-	if err := to.Check(ctx); err != nil { // the checksums do not prove that the records fit together
+	err = to.Check(ctx) // the checksums do not prove that the records fit together
+	if errors.Is(err, queue.ErrCorrupt) || errors.Is(err, core.ErrInconsistent) {
+		return BackupReport{}, fmt.Errorf("%w: %w", ErrBackup, err)
+	}
+	if err != nil {
 		return BackupReport{}, err
 	}
 	if to.file != nil && in.Header.OnDeadOwner != "" {

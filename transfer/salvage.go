@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,7 +116,10 @@ func Salvage(ctx context.Context, from queue.DamagedStore, to queue.Store, lostA
 	if err != nil {
 		return SalvageReport{}, &SourceError{err}
 	}
-	if err := salvage.CheckLostPath("lostAndFound", lostAndFound, remains.Path); err != nil {
+	if err := cmp.Or(
+		salvage.CheckLostPath("lostAndFound", lostAndFound, remains.Path),
+		salvage.CheckLostPath("lostAndFound", lostAndFound, dst.DatabaseFile()),
+	); err != nil {
 		return SalvageReport{}, err
 	}
 	result, err := salvage.Rebuild(ctx, src, remains, time.Now().UnixMilli())

@@ -184,10 +184,20 @@ func (s operations) Close() error {
 // and returns the first mismatch: queue.ErrDamaged if that is a payload, which
 // affects only its message, and otherwise queue.ErrCorrupt. It changes nothing and
 // runs in short steps, so the store may be in use.
-func (s *Store) Verify(ctx context.Context) (err error) {
-	for _, check := range []string{"checkRecords", "checkIndex"} {
+func (s *Store) Verify(ctx context.Context) error {
+	return s.r.check(ctx, "checkRecords", "checkIndex")
+}
+
+// CheckCopy implements core.CopyChecker.
+func (r *runner) CheckCopy(ctx context.Context) error {
+	return r.check(ctx, "checkCopiedRecords", "checkCopiedIndex")
+}
+
+// check runs calls of lua/check.lua, each to its end.
+func (r *runner) check(ctx context.Context, calls ...string) (err error) {
+	for _, call := range calls {
 		for cursor, more := "", true; more; more = cursor != "" {
-			cursor, err = query[string](ctx, s.r, check, cursor)
+			cursor, err = query[string](ctx, r, call, cursor)
 			if err != nil {
 				return err
 			}

@@ -25,3 +25,6 @@ func (db *database) Snapshot(ctx context.Context, f func(core.Snapshot) error) e
 	}
 	return result
 }
+
+// DatabaseFile lets core.Transfer keep backups away from the database's files.
+func (db *database) DatabaseFile() string { return db.path }

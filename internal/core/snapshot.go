@@ -9,6 +9,12 @@ type Snapshotter interface {
 	Snapshot(ctx context.Context, f func(Snapshot) error) error
 }
 
+// CopyChecker must be implemented by a Runner that is no Snapshotter.
+type CopyChecker interface {
+	// CheckCopy implements Transfer.Check.
+	CheckCopy(ctx context.Context) error
+}
+
 // A Snapshot passes use a transaction on one revision. That is never committed,
 // but later calls see its changes.
 type Snapshot func(use func(*Tx) error) error
@@ -68,7 +74,7 @@ func (tx *Tx) finishRemovals(ctx context.Context) error {
 func (t transfer) Check(ctx context.Context) error {
 	engine, ok := t.runner.(Snapshotter)
 	if !ok {
-		return nil
+		return t.runner.(CopyChecker).CheckCopy(ctx)
 	}
 	return engine.Snapshot(ctx, func(s Snapshot) error {
 		return s(func(tx *Tx) error {
@@ -79,4 +85,11 @@ func (t transfer) Check(ctx context.Context) error {
 			})
 		})
 	})
+}
+
+func (t transfer) DatabaseFile() string {
+	if engine, ok := t.runner.(interface{ DatabaseFile() string }); ok {
+		return engine.DatabaseFile()
+	}
+	return ""
 }

@@ -83,9 +83,11 @@ type Transfer interface {
 	// commit. It requires the marker, and may be repeated.
 	Drop(ctx context.Context, marker string, list []Skipped) error
 
-	// Check is Tx.Check for a store that has a marker. It checks nothing if the
-	// engine is no Snapshotter.
+	// Check is Tx.Check for a store that has a marker.
 	Check(ctx context.Context) error
+
+	// DatabaseFile returns the path of the store's SQLite database, or "".
+	DatabaseFile() string
 }
 
 // NewTransfer returns the Transfer of the store that r serves.

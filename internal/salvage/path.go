@@ -12,56 +12,104 @@ import (
 // partialSuffix ends the name of a lost-and-found file while it is written.
 const partialSuffix = ".partial"
 
+// DatabaseSuffixes end the names of a SQLite database and of the files beside it,
+// which SQLite overwrites or deletes without asking.
+var DatabaseSuffixes = []string{"", "-wal", "-shm", "-journal"}
+
 // CheckLostPath is CheckOutside for each file that WriteLost writes.
-func CheckLostPath(field, path, source string) error {
-	return cmp.Or(CheckOutside(field, path, source), CheckOutside(field, path+partialSuffix, source))
+func CheckLostPath(field, path, store string) error {
+	if path == "" {
+		return nil
+	}
+	return cmp.Or(CheckOutside(field, path, store), CheckOutside(field, path+partialSuffix, store))
 }
 
-// CheckOutside returns a *queue.FieldError if writing to path would change the
-// directory or database at source. Either may be empty.
-func CheckOutside(field, path, source string) error {
-	store, err := os.Stat(source)
-	if err != nil || path == "" {
-		return nil // reading the source reports that
+// CheckOutside returns a *queue.FieldError if path belongs to the directory or
+// database at store. Neither has to exist, and either may be empty.
+func CheckOutside(field, path, store string) error {
+	if path == "" || store == "" {
+		return nil
 	}
-	if !filepath.IsAbs(path) {
-		dir, err := os.Getwd()
-		if err != nil {
-			return err
-		}
-		path = dir + string(filepath.Separator) + path
+	path, err := absolute(path)
+	if err != nil {
+		return err
 	}
+	resolved, err := absolute(store)
+	if err != nil {
+		return err
+	}
+	resolved = resolve(resolved, new(maxLinks))
 	// After a symbolic link, ".." has one meaning for the kernel and another for a
 	// program that cleans the path.
-	if isWithin(path, store) || isWithin(filepath.Clean(path), store) {
-		return &queue.FieldError{Field: field, Reason: "must be outside the damaged store, which a salvage never changes", Err: queue.ErrInvalid}
+	if isWithin(resolve(path, new(maxLinks)), resolved) || isWithin(resolve(filepath.Clean(path), new(maxLinks)), resolved) {
+		return &queue.FieldError{Field: field, Reason: "belongs to the store at " + store + "; choose a path outside it", Err: queue.ErrInvalid}
 	}
 	return nil
 }
 
-// isWithin reports whether an absolute path, which need not exist, leads into store.
-func isWithin(path string, store os.FileInfo) bool {
-	for path != filepath.VolumeName(path) {
-		if resolved, err := filepath.EvalSymlinks(path); err == nil {
-			path = resolved
-		}
-		path = strings.TrimRight(path, string(filepath.Separator))
-		if isFileOf(path, store) {
-			return true
-		}
-		path, _ = filepath.Split(path) // unlike Dir, it keeps ".."
+// absolute is like filepath.Abs, but keeps "..".
+func absolute(path string) (string, error) {
+	if filepath.IsAbs(path) {
+		return path, nil
 	}
-	return false
+	dir, err := os.Getwd()
+	return dir + string(filepath.Separator) + path, err
+}
+
+// maxLinks ends a loop of symbolic links.
+const maxLinks = 40
+
+// resolve follows the symbolic links in an absolute path, including those whose
+// target does not exist yet. links counts down those that it may still follow.
+func resolve(path string, links *int) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	dir, name := filepath.Split(strings.TrimRight(path, string(filepath.Separator)))
+	if name == "" {
+		return path
+	}
+	dir = resolve(dir, links)
+	path = filepath.Join(dir, name)
+	target, err := os.Readlink(path)
+	if err != nil || *links == 0 {
+		return path
+	}
+	*links--
+	if !filepath.IsAbs(target) {
+		target = dir + string(filepath.Separator) + target
+	}
+	return resolve(target, links)
+}
+
+// isWithin reports whether a resolved path leads into store.
+func isWithin(path, store string) bool {
+	for !isFileOf(path, store) {
+		parent := filepath.Dir(path)
+		if parent == path {
+			return false
+		}
+		path = parent
+	}
+	return true
 }
 
 // isFileOf reports whether path is store, or a file that SQLite keeps beside it.
-func isFileOf(path string, store os.FileInfo) bool {
-	suffixes := []string{""}
-	if !store.IsDir() {
-		suffixes = append(suffixes, "-wal", "-shm", "-journal")
+func isFileOf(path, store string) bool {
+	info, missing := os.Stat(store)
+	suffixes := DatabaseSuffixes
+	if missing == nil && info.IsDir() {
+		suffixes = []string{""}
 	}
 	for _, suffix := range suffixes {
-		if info, err := os.Stat(strings.TrimSuffix(path, suffix)); err == nil && os.SameFile(info, store) {
+		end := len(path) - len(suffix)
+		if end < 0 || !strings.EqualFold(path[end:], suffix) { // some filesystems ignore case
+			continue
+		}
+		if path[:end] == store {
+			return true
+		}
+		if other, err := os.Stat(path[:end]); err == nil && missing == nil && os.SameFile(other, info) {
 			return true
 		}
 	}

@@ -214,3 +214,7 @@ function calls.checkIndex(cursor)
   end
   return keys[CHECK_STEP] or ''
 end
+
+-- These are the same checks, for a store that an unfinished transfer keeps closed.
+function calls.checkCopiedRecords(cursor) return calls.checkRecords(cursor) end
+function calls.checkCopiedIndex(cursor) return calls.checkIndex(cursor) end

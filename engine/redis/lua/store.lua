@@ -17,7 +17,8 @@ local function dispatch(name, ...)
   end
   if name == 'create' or sub(name, 1, 7) == 'salvage' then return calls[name](...) end
   if not tx.header then tx.begin() end
-  if tx.header.Marker and name ~= 'open' and name ~= 'exportRecords' and name ~= 'importRecords' and name ~= 'dropSkipped' then
+  if tx.header.Marker and name ~= 'open' and name ~= 'exportRecords' and name ~= 'importRecords' and name ~= 'dropSkipped'
+    and name ~= 'checkCopiedRecords' and name ~= 'checkCopiedIndex' then
     refuse('copying')
   end
   return calls[name](...)

@@ -38,6 +38,9 @@ a Redis store fails if the store changes meanwhile.`,
 			if args[0] == "-" && sess.IsTerminal(sess.Stdout) {
 				return clierr.Usagef("refusing to write a backup to a terminal; redirect stdout or name a file")
 			}
+			if err := checkNotDatabaseFile(sess, sess.Stdout); err != nil {
+				return err
+			}
 			return sess.WithSource(cmd.Context(), func(s session.Store) error {
 				return backup(cmd.Context(), sess, s, args[0], o)
 			})

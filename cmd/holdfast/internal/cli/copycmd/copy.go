@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
 )
@@ -56,6 +57,9 @@ its flag.`,
 			if err := c.parseStores(from, to); err != nil {
 				return err
 			}
+			if err := c.checkSeparate(); err != nil {
+				return err
+			}
 			// Options has no read timeout: an unlocked read is not confirmed.
 			sess.Select(c.from)
 			return c.explain(sess.WithSource(cmd.Context(), func(source session.Store) error {
@@ -82,6 +86,17 @@ func (c *command) parseStores(from, to string) (err error) {
 	}
 	c.to, err = c.parse("--to", to)
 	return err
+}
+
+// checkSeparate refuses two stores of which one would own files of the other.
+func (c *command) checkSeparate() error {
+	from, to := session.OwnedPath(c.from), session.OwnedPath(c.to)
+	toErr := salvage.CheckOutside("--to", to, from)
+	fromErr := salvage.CheckOutside("--from", from, to)
+	if toErr != nil && fromErr != nil {
+		return clierr.Usagef("--from and --to name the same store")
+	}
+	return cmp.Or(toErr, fromErr)
 }
 
 func (c *command) parse(flag, text string) (u storeurl.URL, err error) {

@@ -59,6 +59,9 @@ func restore(ctx context.Context, sess *session.Session, from io.Reader, o trans
 	if err := transfer.CheckBackupHeader(io.TeeReader(from, &begin)); err != nil {
 		return err
 	}
+	if err := checkNotDatabaseFile(sess, from); err != nil {
+		return err
+	}
 	target, err := openOrCreate(ctx, sess, true)
 	if err != nil {
 		return sess.ExplainMissingParent(err)

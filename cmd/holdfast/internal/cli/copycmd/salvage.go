@@ -71,7 +71,12 @@ func (c *command) salvage(ctx context.Context, tables, lost string) error {
 	if c.from.Raw() == c.to.Raw() {
 		return clierr.Usagef("--to must be a new store, not the damaged one")
 	}
-	if err := cmp.Or(salvage.CheckOutside("--to", c.to.Path(), c.from.Path()), salvage.CheckLostPath("--lost-and-found", lost, c.from.Path())); err != nil {
+	if err := cmp.Or(
+		salvage.CheckOutside("--to", c.to.Path(), c.from.Path()),
+		c.checkSeparate(),
+		salvage.CheckLostPath("--lost-and-found", lost, c.from.Path()),
+		salvage.CheckLostPath("--lost-and-found", lost, session.OwnedPath(c.to)),
+	); err != nil {
 		return err
 	}
 	var report transfer.SalvageReport

@@ -7,13 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/transfer"
 	holdfast "example.com/holdfast/v2"
 )
@@ -28,6 +32,29 @@ func listSkipped(w io.Writer, skipped []transfer.Skipped) {
 	for _, m := range skipped {
 		fmt.Fprintf(w, "skipped %s/%s (%s): its payload is damaged\n", m.Queue, m.ID, m.State)
 	}
+}
+
+// checkNotDatabaseFile refuses a stream that is a file of the selected SQLite
+// database. Call it before the database is opened, which may delete that file.
+func checkNotDatabaseFile(sess *session.Session, stream any) error {
+	file, ok := stream.(*os.File)
+	if !ok || sess.IsFile() || sess.URL.Path() == "" {
+		return nil
+	}
+	opened, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	database := sess.URL.Path()
+	if resolved, err := filepath.EvalSymlinks(database); err == nil { // it may not exist yet
+		database = resolved
+	}
+	for _, suffix := range salvage.DatabaseSuffixes {
+		if info, err := os.Stat(database + suffix); err == nil && os.SameFile(info, opened) {
+			return clierr.Usagef("%s belongs to the database, and SQLite may delete it; give the backup another name", database+suffix)
+		}
+	}
+	return nil
 }
 
 // openOrCreate opens or creates the selected store. It finishes a creation that

@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/status"
 	"example.com/holdfast/cmd/holdfast/internal/server"
 	"example.com/holdfast/internal/rules"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/web"
 	"example.com/holdfast/worker"
 )
@@ -122,6 +123,14 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 		Web:            web.Options{Reader: reader, Location: sess.Location(), StoreFlags: sess.StoreFlags(), MaxWait: f.maxWait},
 		MetricsOpen:    f.metricsOpen,
 		MaxConnections: f.connections,
+	}
+	store := session.OwnedPath(sess.URL)
+	if err := cmp.Or(
+		salvage.CheckOutside("--token-file", f.tokenFile, store),
+		salvage.CheckOutside("--read-token-file", f.readTokenFile, store),
+		salvage.CheckOutside("--unix", f.unix, store),
+	); err != nil {
+		return err
 	}
 	loginCommand := f.loginCommand()
 	f.tokenFile, err = tokenFileOrDefault(f.tokenFile)

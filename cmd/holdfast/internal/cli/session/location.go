@@ -66,3 +66,12 @@ func (sess *Session) RequireFile(feature string) error {
 
 // Location returns the store's directory, or its URL without credentials.
 func (sess *Session) Location() string { return cmp.Or(sess.Dir, sess.URL.String()) }
+
+// OwnedPath returns the database file of the store at u, or the directory that
+// holds all files of a file store. For other engines it returns "".
+func OwnedPath(u storeurl.URL) string {
+	if u.Engine() == storeurl.File {
+		return u.Path() + "/.fs-safe-queue-v2"
+	}
+	return u.Path()
+}
