@@ -94,7 +94,8 @@ type Consumer interface {
 	// In further commits of bounded size, and for all queues, it fires due
 	// periodic messages, ends messages that are past their NotAfter, deletes old
 	// outcomes, retained messages and unique keys, and finishes interrupted work
-	// on flows.
+	// on flows. If that fails after it has ended leases, it returns them together
+	// with an *IncompleteError.
 	//
 	// With ReapOptions.Receipt it ends that lease whatever its deadline. Errors:
 	// ErrGone; ErrStale, also if the lease was already reaped.

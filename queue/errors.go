@@ -130,6 +130,10 @@ var (
 	ErrDoubtful = errors.New("the message was salvaged and may have been finished or replaced")
 )
 
+// ErrIncomplete is returned when a call has committed its change, but not the
+// further commits that it needs: see [IncompleteError].
+var ErrIncomplete = errors.New("the change was committed, but a later step failed")
+
 // Errors that any call can return.
 var (
 	// ErrUncertain is returned when a commit may or may not have happened: see
@@ -313,3 +317,20 @@ func (e *UncertainError) Error() string {
 
 // Unwrap returns ErrUncertain and the cause.
 func (e *UncertainError) Unwrap() []error { return []error{ErrUncertain, e.Err} }
+
+// An IncompleteError is returned by Cancel, Clear, Configure, DeleteQueue and Reap
+// when the change is durable, but a later step has failed. The call's other
+// result is valid. Do not repeat the call to finish it: once the cause is gone,
+// the next reap or change to the queue does that. It wraps [ErrIncomplete] and
+// the cause, and never ErrUncertain.
+type IncompleteError struct {
+	Step string // what is left to do, such as "deleting the removed messages"
+	Err  error  // the cause
+}
+
+func (e *IncompleteError) Error() string {
+	return fmt.Sprintf("the change was committed, but %s failed and will be resumed later: %v", e.Step, e.Err)
+}
+
+// Unwrap returns ErrIncomplete and the cause.
+func (e *IncompleteError) Unwrap() []error { return []error{ErrIncomplete, e.Err} }

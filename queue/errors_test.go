@@ -15,7 +15,7 @@ var all = map[string]error{
 	"ErrNotFound": ErrNotFound, "ErrLeased": ErrLeased, "ErrDamaged": ErrDamaged,
 	"ErrLost": ErrLost, "ErrStale": ErrStale, "ErrGone": ErrGone, "ErrMigrated": ErrMigrated,
 	"ErrFailedExists": ErrFailedExists, "ErrNotFailed": ErrNotFailed, "ErrInFlight": ErrInFlight,
-	"ErrUncertain": ErrUncertain, "ErrClosed": ErrClosed,
+	"ErrUncertain": ErrUncertain, "ErrIncomplete": ErrIncomplete, "ErrClosed": ErrClosed,
 }
 
 // is checks that err matches the named sentinels and no others.
@@ -135,4 +135,5 @@ func TestUncertainError(t *testing.T) {
 
 	// One without a cause is still uncertain.
 	is(t, &UncertainError{}, "ErrUncertain")
+	is(t, &IncompleteError{Err: ErrClosed}, "ErrIncomplete", "ErrClosed")
 }

@@ -314,6 +314,12 @@ type ReapOptions struct {
 	// Receipt selects one lease to end whatever its deadline. It cannot be
 	// combined with Queues. Nil: end expired leases and those of dead holders.
 	Receipt *Receipt
+
+	// StartBy limits how long the call may wait for the store and still end leases
+	// by their deadline. While it waits, live workers cannot renew theirs. If its
+	// turn comes after this time on the caller's clock, it does only its other work.
+	// Zero: no limit.
+	StartBy time.Time
 }
 
 // ReprocessOptions configures a [ReprocessChange].

@@ -62,13 +62,15 @@ type Operator interface {
 	Resume(ctx context.Context, queue string, o ResumeOptions) error
 
 	// Clear removes a queue's pending messages, and optionally its leased ones,
-	// and returns their number. It is atomic for a queue of any size.
+	// and returns their number. It is atomic for a queue of any size. Further
+	// commits delete the records of a large one; see [IncompleteError].
 	Clear(ctx context.Context, queue string, o ClearOptions) (uint64, error)
 
 	// DeleteQueue atomically removes a queue with its settings, counters,
 	// outcomes, unique keys, periodic messages and
 	// all its messages, including leased and failed ones, and returns the number
-	// of messages. An unknown queue is not an error.
+	// of messages. An unknown queue is not an error. Further commits delete the
+	// records of a large queue; see [IncompleteError].
 	DeleteQueue(ctx context.Context, queue string) (uint64, error)
 
 	// AcceptClock moves the store's creation time back to now, if it is later.

@@ -15,7 +15,8 @@ import (
 //
 // Methods are safe for concurrent use. A nil error means that the change is as
 // durable as the engine can make it; on disk, it survives a power loss. An error
-// means that nothing changed, unless it wraps [ErrUncertain] or [ErrDamaged].
+// means that nothing changed, unless it wraps [ErrUncertain], [ErrIncomplete] or
+// [ErrDamaged].
 //
 // A failed call may be repeated. If the first call did take effect, a repeated
 // settlement returns ErrLost, and a repeated enqueue of a live ID follows
@@ -62,7 +63,7 @@ type Store interface {
 	// A failed parent of a [Flow] can be cancelled too. That purges it and
 	// cancels its live descendants.
 	//
-	// Errors: ErrNotFound, also if the message has just completed.
+	// Errors: ErrNotFound, also if the message has just completed; *IncompleteError.
 	Cancel(ctx context.Context, ref Ref) (running bool, err error)
 
 	// Outcome returns the present state of a generation. One that the store does
@@ -74,6 +75,8 @@ type Store interface {
 	// read-only or full, it raises that message's retention to one minute.
 	// Enqueue with a retention, or the message may end unknown before this call.
 	// While it waits it also ends late messages, so an expiry needs no worker.
+	// If that fails, it returns the error. A read-only store waits for another
+	// process to end them.
 	WaitOutcome(ctx context.Context, ref Ref) (Outcome, error)
 
 	// Children returns the outcomes of the children of a live, failed or retained
@@ -119,7 +122,7 @@ type Store interface {
 	// calls that name different settings do not undo each other. The queue need
 	// not exist yet. Status reports the settings. A change to the limits of groups
 	// applies at once, and then takes one more commit per 500 groups.
-	// Errors: *FieldError, ErrInvalid.
+	// Errors: *FieldError, ErrInvalid, *IncompleteError.
 	Configure(ctx context.Context, queue string, o ConfigureOptions) error
 
 	// SetPeriodic adds or replaces a periodic message and returns the time of its

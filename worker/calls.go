@@ -38,10 +38,7 @@ func (c *calls) begin(op Op, call func() (apply func())) {
 		apply := call()
 		c.returned <- func() {
 			c.busy = false
-			c.slow.returned(timed)
-			if took := c.clock.now.Sub(timed.began); took >= c.lease/3 {
-				c.reaps.postpone(took) // other workers could not renew either
-			}
+			c.ended(timed)
 			apply()
 		}
 	}()
@@ -54,10 +51,19 @@ func (c *calls) beginSide(op Op, call func() (apply func())) {
 	c.beginWait(func() func() {
 		apply := call()
 		return func() {
-			c.slow.returned(timed)
+			c.ended(timed)
 			apply()
 		}
 	})
+}
+
+// ended records that a call has returned. After a slow one it postpones reaping,
+// because other workers could not renew either.
+func (c *calls) ended(timed *timedCall) {
+	c.slow.returned(timed)
+	if c.clock.now.Sub(timed.began) > c.lease/3 {
+		c.reaps.postponeForStall(timed.began)
+	}
 }
 
 // beginWait runs a call beside the others that may block for any time, and is
@@ -152,6 +158,14 @@ func (s *slowCalls) returned(c *timedCall) {
 		s.reported = 0
 		s.events.emit(Event{Kind: eventStoreAnswered, Op: c.op, Elapsed: s.clock.now.Sub(s.since)}, "")
 	}
+}
+
+// waitingSince returns the start of the oldest call, or the present if there is none.
+func (s *slowCalls) waitingSince() time.Time {
+	if len(s.calls) == 0 {
+		return s.clock.now
+	}
+	return s.calls[0].began
 }
 
 // report reports the oldest call at growing intervals.

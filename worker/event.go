@@ -61,6 +61,7 @@ const (
 	eventDraining  EventKind = "draining"  // Count running handlers have Delay to finish
 
 	eventStoreSlow     EventKind = "store slow"     // Op has not returned for Elapsed; repeated at growing intervals
+	eventStalled       EventKind = "stalled"        // a call took Elapsed, so the next reap waits for Delay
 	eventStoreAnswered EventKind = "store answered" // the slow calls have returned, after Elapsed
 )
 
@@ -122,6 +123,7 @@ var logMessages = map[EventKind]string{
 	eventStepRepeats: "a failed step will run again",
 
 	eventStoreSlow:     "a store call has not returned; run holdfast health",
+	eventStalled:       "the store was slow; postponing the next reap so that workers can renew",
 	eventStoreAnswered: "the slow store call has returned",
 }
 
@@ -134,7 +136,7 @@ func (e Event) level() slog.Level {
 			return slog.LevelInfo
 		}
 		return slog.LevelWarn
-	case EventExpired, eventDropped, eventJumped, EventUnhandled, eventAlone, eventPostponed, eventStoreSlow, eventStepRepeats:
+	case EventExpired, eventDropped, eventJumped, EventUnhandled, eventAlone, eventPostponed, eventStoreSlow, eventStalled, eventStepRepeats:
 		return slog.LevelWarn
 	case EventReaped:
 		if e.FailedName != "" {

@@ -192,7 +192,7 @@ func TestCallThatHangs(t *testing.T) {
 		s.pass(2*time.Minute + 30*time.Second)
 		must(s.store.Extend(t.Context(), theirs.Deliveries[0].Receipt, time.Minute))
 		s.pass(40 * time.Second)
-		want(t, "events", s.seen(eventJumped, EventCompleted, EventReaped, EventLost), []string{"jumped", "completed ours"})
+		want(t, "events", s.seen(eventJumped, eventStalled, EventCompleted, EventReaped, EventLost), []string{"stalled", "completed ours"})
 		w.wantStop()
 	})
 }

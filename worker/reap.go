@@ -31,6 +31,9 @@ func (rp *reaper) start() bool {
 		return false
 	}
 	o := rp.sets()[rp.set]
+	if rp.reaps.mayPostpone() {
+		o.StartBy = rp.calls.slow.waitingSince().Add(rp.lease / 3)
+	}
 	rp.began = rp.clock.now
 	rp.calls.beginSide(OpReap, func() func() {
 		returned, err := rp.store.Reap(rp.shutdown.claimCtx, o)
@@ -81,6 +84,7 @@ next:
 // reaped handles the result of a Reap call and schedules the next.
 func (rp *reaper) reaped(o queue.ReapOptions, returned []queue.Returned, err error) {
 	rp.began = time.Time{}
+	rp.report(returned) // valid even with an error
 	if err != nil {
 		if cancelledBy(rp.shutdown.claimCtx, err) {
 			return
@@ -92,7 +96,19 @@ func (rp *reaper) reaped(o queue.ReapOptions, returned []queue.Returned, err err
 		return
 	}
 	rp.backoff.reset()
+	if !o.StartBy.IsZero() && rp.clock.now.After(o.StartBy) {
+		// The store may have left the expired leases alone.
+		rp.reaps.postponeForStall(o.StartBy.Add(-rp.lease / 3))
+		return
+	}
 	rp.reaps.noteReap()
+	if len(returned) < o.Limit { // else there may be more, so reap again at once
+		rp.next()
+	}
+}
+
+// report emits an event for each lease that has ended.
+func (rp *reaper) report(returned []queue.Returned) {
 	for _, r := range returned {
 		why := errors.New(r.Cause.Describe())
 		if r.Cancelled {
@@ -104,9 +120,6 @@ func (rp *reaper) reaped(o queue.ReapOptions, returned []queue.Returned, err err
 		}, "")
 		rp.renewIfOwn(r)
 		rp.sources.expectSuspects(r)
-	}
-	if len(returned) < o.Limit { // else there may be more, so reap again at once
-		rp.next()
 	}
 }
 
@@ -133,10 +146,6 @@ func (rp *reaper) renewIfOwn(r queue.Returned) {
 	}
 }
 
-// maxDelays limits consecutive postponements of reaping. Without it, a phone
-// that suspends more than once per lease would never reap.
-const maxDelays = 3
-
 // A reapSchedule decides when the next reap is due. It postpones that after
 // anything that may have kept live workers from renewing their leases.
 type reapSchedule struct {
@@ -148,6 +157,8 @@ type reapSchedule struct {
 	at     time.Time // zero: at once
 	delays int       // consecutive postponements
 	outage bool      // the store was unavailable, and no Update has succeeded since
+
+	stalled time.Time // when a slow call last caused a postponement
 }
 
 func (s *reapSchedule) due() bool { return s.clock.due(s.at) }
@@ -164,11 +175,29 @@ func (s *reapSchedule) next(interval time.Duration) {
 
 // postpone gives other workers one lease length to renew before this one reaps.
 func (s *reapSchedule) postpone(by time.Duration) {
-	if later := s.clock.now.Add(s.lease); s.delays < maxDelays && later.After(s.at) {
+	if later := s.clock.now.Add(s.lease); s.mayPostpone() && later.After(s.at) {
 		s.at = later
 		s.delays++
 	}
 	s.events.emit(Event{Kind: eventJumped, Delay: by, Count: len(s.slots.claims)}, "")
+}
+
+// mayPostpone reports whether the limit allows another postponement.
+func (s *reapSchedule) mayPostpone() bool { return s.delays < rules.MaxReapDelays }
+
+// postponeForStall gives other workers one lease length to renew after a slow
+// call that began at the given time. Calls that waited together count as one
+// postponement.
+func (s *reapSchedule) postponeForStall(began time.Time) {
+	if !began.Before(s.stalled) {
+		if !s.mayPostpone() {
+			return
+		}
+		s.delays++
+		s.stalled = s.clock.now
+		s.events.emit(Event{Kind: eventStalled, Elapsed: s.clock.now.Sub(began), Delay: s.lease}, "")
+	}
+	s.next(s.lease)
 }
 
 // postponeForOutage keeps the next reap one lease length away while the store is
@@ -179,7 +208,7 @@ func (s *reapSchedule) postponeForOutage() {
 		s.outage = true
 		s.delays++
 	}
-	if s.delays <= maxDelays {
+	if s.delays <= rules.MaxReapDelays {
 		s.at = s.clock.now.Add(s.lease)
 	}
 }

@@ -132,3 +132,64 @@ func TestLongReapDelaysNothing(t *testing.T) {
 		w.wantStop()
 	})
 }
+
+// While a reap waits for the store, other workers cannot renew either.
+func TestReapThatWaits(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("live", "dead")
+		theirs := must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2, Lease: time.Minute}))
+		s.tap.before = func(call string) error {
+			if call == "reap mail" && s.at() == 0 {
+				time.Sleep(2 * time.Minute)
+			}
+			return nil
+		}
+		w := s.start(Options{}, succeed)
+		s.pass(2*time.Minute + 59*time.Second)
+		want(t, "events", s.seen(eventStalled, EventReaped), []string{"stalled"})
+		must(s.store.Extend(t.Context(), theirs.Deliveries[0].Receipt, time.Minute))
+		s.pass(2 * time.Second)
+		want(t, "reaped", s.seen(EventReaped), []string{"reaped dead"})
+		w.wantStop()
+	})
+}
+
+func TestAlwaysSlowStoreIsReaped(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("dead")
+		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Second}))
+		s.tap.before = func(call string) error {
+			if call == "reap mail" {
+				time.Sleep(30 * time.Second)
+			}
+			return nil
+		}
+		w := s.start(Options{}, succeed)
+		s.pass(rules.MaxReapDelays*90*time.Second + 31*time.Second)
+		want(t, "events", s.seen(eventStalled, EventReaped), []string{"stalled", "stalled", "stalled", "reaped dead"})
+		w.wantStop()
+	})
+}
+
+// incompleteReapStore fails the step that follows the end of a lease.
+type incompleteReapStore struct{ *tap }
+
+func (s incompleteReapStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	returned, err := s.tap.Reap(ctx, o)
+	if len(returned) > 0 {
+		err = &queue.IncompleteError{Step: "sweeping", Err: errDisk}
+	}
+	return returned, err
+}
+
+func TestIncompleteReapReportsLeasesAndError(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("dead")
+		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Second}))
+		w := s.startOn(incompleteReapStore{s.tap}, s.options(Options{}), succeed)
+		s.pass(20 * time.Second)
+		want(t, "reaped", s.seen(EventReaped), []string{"reaped dead"})
+		want(t, "failures", len(s.seen(EventStoreFailed)), 1)
+		w.wantStop()
+	})
+}

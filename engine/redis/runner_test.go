@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/engine/redis/internal/conn"
 	"example.com/holdfast/internal/core"
@@ -102,6 +103,29 @@ func TestMergedCallsHaveSeparateWorkLimits(t *testing.T) {
 			f.is(refusal, nil)
 		} else {
 			f.is(refusal, queue.ErrTooLarge)
+		}
+	}
+}
+
+// The script of a reap may wait at the server after the client has checked its
+// own clock.
+func TestReapThatWaitsAtTheServer(t *testing.T) {
+	f, ctx := newFixture(t, startServer(t)), t.Context()
+	now := time.Now().Add(-24 * time.Hour) // the clocks need not agree
+	var step time.Duration                 // before each script
+	f.r.clock = func() time.Time {
+		now = now.Add(step)
+		return now
+	}
+	f.update(put("q", "a"), queue.ClaimChange{Queue: "q", Options: queue.ClaimOptions{Lease: time.Minute}})
+	for _, c := range []struct {
+		step, within time.Duration
+		want         int
+	}{{2 * time.Hour, time.Hour, 0}, {0, -time.Second, 0}, {0, time.Hour, 1}} {
+		step = c.step
+		returned, err := f.Reap(ctx, queue.ReapOptions{Queues: []string{"q", "unknown"}, StartBy: time.Now().Add(c.within)})
+		if err != nil || len(returned) != c.want {
+			t.Fatalf("%+v: got %v, %v", c, returned, err)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/validate"
@@ -101,16 +102,41 @@ func (s operations) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Retu
 	if err = cmp.Or(err, checkQueues(o.Queues)); err != nil {
 		return nil, err
 	}
-	if o.Receipt == nil && len(o.Queues) == 0 {
+	if o.Receipt != nil {
+		return s.Client.Reap(ctx, o)
+	}
+	if len(o.Queues) == 0 {
 		o.Queues, err = s.r.overdueQueues(ctx, o.Limit)
 		if err != nil {
 			return nil, err
-		} else if len(o.Queues) == 0 {
-			return nil, core.Maintain(ctx, s.r)
 		}
+	}
+	if len(o.Queues) > 0 && !o.StartBy.IsZero() {
+		o.Queues, o.StartBy, err = s.r.planReap(ctx, o.Queues, o.StartBy)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if len(o.Queues) == 0 {
+		return nil, core.Maintain(ctx, s.r)
 	}
 	o.Queues = slices.Compact(slices.Sorted(slices.Values(o.Queues)))
 	return s.Client.Reap(ctx, o)
+}
+
+// planReap returns those of the queues that have an expired lease, or none if
+// startBy has passed. It converts startBy to the server's clock, because a script
+// that has been sent may wait there for any time.
+func (r *runner) planReap(ctx context.Context, names []string, startBy time.Time) (overdue []string, onServer time.Time, _ error) {
+	found, err := query[struct {
+		Now    int64
+		Queues []string
+	}](ctx, r, "overdueAmong", names)
+	left := time.Until(startBy)
+	if err != nil || core.Passed(startBy) {
+		return nil, time.Time{}, err
+	}
+	return found.Queues, time.UnixMilli(found.Now).Add(left), nil
 }
 
 // overdueQueues returns the queues with an expired lease, or at least the first

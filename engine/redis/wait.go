@@ -164,8 +164,9 @@ func (r *runner) watchOutcome(ctx context.Context, ref queue.Ref) (_ queue.Outco
 	case w.Expiry > w.Now:
 		again = time.UnixMilli(w.Expiry).Sub(time.UnixMilli(w.Now))
 	case w.Expiry != 0:
-		// If this client cannot end late messages, it waits for one that can.
-		if core.ExpireLate(ctx, r) == nil {
+		var swept bool
+		swept, err = core.ExpireLate(ctx, r)
+		if swept {
 			again = time.Millisecond
 		}
 	}

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -32,22 +34,52 @@ func TestExpiryByTheBootClock(t *testing.T) {
 	}
 }
 
-func TestWaitOutcomeRepeatsAFailedSweep(t *testing.T) {
+// refusingBackend fails the first sweep.
+type refusingBackend struct {
+	steppingBackend
+	err error
+}
+
+func (b *refusingBackend) Run(ctx context.Context, op *Op) error {
+	if err := b.err; err != nil && op.Call.Name == "sweep" {
+		b.err = nil
+		return err
+	}
+	return b.steppingBackend.Run(ctx, op)
+}
+
+func TestWaitOutcomeAfterAFailedSweep(t *testing.T) {
 	f := newFixture(t)
 	m := message("a", "", 0)
 	m.TTL = time.Second
 	ref := must(f.Enqueue(ctx, "q", m)).Ref()
 	waited := 0
-	s := NewStore(steppingBackend{f, func() {
-		if waited == 0 {
-			f.failWrite = 1
-		}
+	b := &refusingBackend{steppingBackend{f, func() {
 		if waited > 60 {
 			t.Fatal("the message has not expired")
 		}
 		waited++
 		f.advance(time.Second)
-	}}, 0, 0)
+	}}, errInjected}
+	s := NewStore(b, 0, 0)
+	f.is(errOf(s.WaitOutcome(ctx, ref)), errInjected)
+
+	b.err = queue.ErrReadOnly // another process may end the message
+	waited = 0
+	m.ID = "b"
+	ref = must(f.Enqueue(ctx, "q", m)).Ref()
 	f.equal(must(s.WaitOutcome(ctx, ref)).State, queue.Expired)
 	f.equal(waited, 1+sweepRetry/1000)
+}
+
+// The caller would resolve the sweep's commit, and might conclude that the
+// cancellation was lost.
+func TestUncertainLaterStepIsNotAnUncertainCall(t *testing.T) {
+	f := newFixture(t)
+	r := f.populate()
+	b := &refusingBackend{steppingBackend{f, nil}, &queue.UncertainError{Err: errInjected}}
+	running, err := NewStore(b, 0, 0).Cancel(ctx, r.Ref())
+	f.isIncomplete(err)
+	f.equal(running, true)
+	f.equal(errors.Is(err, queue.ErrUncertain), false)
 }

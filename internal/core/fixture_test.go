@@ -147,6 +147,13 @@ func (f *fixture) is(err, want error) {
 	}
 }
 
+// isIncomplete expects the injected error from a step after the call's commit.
+func (f *fixture) isIncomplete(err error) {
+	f.t.Helper()
+	f.is(err, queue.ErrIncomplete)
+	f.is(err, errInjected)
+}
+
 func (f *fixture) equal(got, want any) {
 	f.t.Helper()
 	if !reflect.DeepEqual(got, want) {

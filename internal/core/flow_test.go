@@ -89,7 +89,7 @@ func TestCascadesAreBoundedAndResume(t *testing.T) {
 					f.failWrite = 0
 				}
 				f.maxTouched, f.failWrite = 0, 2
-				f.is(c.start(f, parent), nil)
+				f.isIncomplete(c.start(f, parent))
 				resume()
 				f.equal(f.counts(), Counts{})
 				f.equal(must(f.Outcome(ctx, parent)).State, c.parent)

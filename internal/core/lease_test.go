@@ -82,3 +82,18 @@ func TestUncheckableHolderKeepsItsLease(t *testing.T) {
 	f.advance(time.Minute)
 	f.equal(must(f.Reap(ctx, queue.ReapOptions{}))[0].ID, "broken")
 }
+
+func TestLateReapEndsOnlyTheLeasesOfDeadHolders(t *testing.T) {
+	f := newFixture(t)
+	for _, holder := range []string{"alive", "dead"} {
+		f.holder = holder
+		f.put(holder, "", 0)
+		f.load(holder)
+	}
+	f.tx.Dead = func(holder string) (bool, error) { return holder == "dead", nil }
+	f.advance(time.Hour)
+	returned := must(f.Reap(ctx, queue.ReapOptions{StartBy: time.Now().Add(-time.Second)}))
+	f.equal(len(returned), 1)
+	f.equal(returned[0].ID, "dead")
+	f.equal(len(must(f.Reap(ctx, queue.ReapOptions{StartBy: time.Now().Add(time.Hour)}))), 1)
+}

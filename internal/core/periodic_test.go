@@ -81,7 +81,9 @@ func TestMaintenanceErrorDoesNotHideReapedLeases(t *testing.T) {
 	f.is(f.setHourly("job"), nil)
 	f.advance(time.Hour)
 	f.failWrite = 2
-	f.equal(len(must(f.Reap(ctx, queue.ReapOptions{}))), 1)
+	returned, err := f.Reap(ctx, queue.ReapOptions{})
+	f.isIncomplete(err)
+	f.equal(len(returned), 1)
 	f.equal(f.failWrite, 0)
 	f.failWrite = 2
 	f.is(f.reap(), errInjected)

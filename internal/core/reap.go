@@ -11,7 +11,8 @@ import (
 // reap ends the leases that have expired or whose holder is dead. It skips a
 // holder that cannot be checked now and a queue with an open import. That is an
 // error only if nothing was reaped and, for an import, the queue was named.
-func (tx *Tx) reap(o queue.ReapOptions) (out []queue.Returned, err error) {
+// Without byDeadline, it ends only the leases of dead holders.
+func (tx *Tx) reap(o queue.ReapOptions, byDeadline bool) (out []queue.Returned, err error) {
 	names := slices.Sorted(slices.Values(o.Queues))
 	if len(names) == 0 {
 		for g := range tx.leaseGroups(leaseIndex + " ") {
@@ -28,7 +29,7 @@ func (tx *Tx) reap(o queue.ReapOptions) (out []queue.Returned, err error) {
 			}
 			continue
 		}
-		ended, err := q.endedLeases(o.Limit - len(out))
+		ended, err := q.endedLeases(o.Limit-len(out), byDeadline)
 		skipped = cmp.Or(skipped, err)
 		for _, e := range ended {
 			s, m := q.resolve(e)
@@ -54,13 +55,16 @@ const reapWindow = 1000
 
 // endedLeases returns up to limit ended leases, oldest message first, and the
 // first error from checking a holder.
-func (q *queueTx) endedLeases(limit int) (ended []indexEntry, skipped error) {
+func (q *queueTx) endedLeases(limit int, byDeadline bool) (ended []indexEntry, skipped error) {
 	for g := range q.tx.leaseGroups(prefix(leaseIndex, q.name)) {
 		to := q.expiredEnd(g)
 		dead, err := q.tx.holderDead(g.holder)
 		skipped = cmp.Or(skipped, err)
+		rebooted := g.boot != "" && q.tx.Now.BootID != "" && g.boot != q.tx.Now.BootID
 		if dead {
 			to = end(g.prefix)
+		} else if !byDeadline && !rebooted {
+			continue
 		}
 		ended = append(ended, q.tx.entries(g.prefix, to, max(limit, reapWindow))...)
 	}

@@ -29,8 +29,14 @@ func TestInterruptedRemoval(t *testing.T) {
 				}
 				f.advance(time.Second)
 				f.failWrite = steps + 1
-				removed := int64(must(f.remove(ctx, "q", removal)))
+				count, err := f.remove(ctx, "q", removal)
+				removed := int64(count)
 				interrupted, f.failWrite = f.failWrite == 0, 0
+				if interrupted {
+					f.isIncomplete(err)
+				} else {
+					f.is(err, nil)
+				}
 				f.equal(removed, 5*n-left.Processing-left.Failed)
 				f.equal(interrupted, int64(steps*removeStep) <= removed)
 				f.is(f.check(), nil)
@@ -79,7 +85,7 @@ func TestInterruptedDeletionFreesFailedNames(t *testing.T) {
 		f.put(i, "", 0)
 	}
 	f.failWrite = 2
-	must(f.DeleteQueue(ctx, "q"))
+	f.isIncomplete(errOf(f.DeleteQueue(ctx, "q")))
 	must(f.Enqueue(ctx, "other", message("a", "", 0)))
 	d := must(f.Load(ctx, "other", "a", queue.LoadOptions{}))
 	f.is(errOf(f.Fail(ctx, d.Receipt, queue.FailOptions{})), nil)
@@ -91,7 +97,7 @@ func TestReapFinishesAnInterruptedDeletion(t *testing.T) {
 		f.put(i, "", 0)
 	}
 	f.failWrite = 2
-	must(f.DeleteQueue(ctx, "q"))
+	f.isIncomplete(errOf(f.DeleteQueue(ctx, "q")))
 	removing := func() (n int) {
 		f.is(f.Run(ctx, &Op{Apply: func(tx *Tx) error {
 			n = len(tx.Removing())

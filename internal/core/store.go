@@ -135,6 +135,19 @@ func FinishRemoval(ctx context.Context, b Runner, name string) (err error) {
 	return err
 }
 
+// incomplete returns the error for a step that follows a call's commit, or nil
+// if err is nil. Such a step is resumed from what is stored, so the caller need
+// not resolve an uncertain commit, and must not mistake it for its own.
+func incomplete(step string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if u, ok := errors.AsType[*queue.UncertainError](err); ok {
+		err = u.Err
+	}
+	return &queue.IncompleteError{Step: step, Err: err}
+}
+
 // run runs apply as op and returns its result, or the zero value on an error.
 // uncertain, if not nil, sets the Result of an uncertain commit's error.
 func run[T any](ctx context.Context, s *Client, op *Op, apply func(*Tx) (T, error), uncertain func(*queue.UncertainError, T)) (T, error) {

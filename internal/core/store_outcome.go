@@ -32,7 +32,8 @@ func PrepareWait(ctx context.Context, s *Client, ref queue.Ref) (queue.Outcome, 
 	return out, err
 }
 
-// sweepRetry is how many milliseconds WaitOutcome waits after a failed sweep.
+// sweepRetry is how many milliseconds WaitOutcome waits for another process to
+// sweep, before it looks again.
 const sweepRetry = 10000
 
 // WaitOutcome implements queue.Store.
@@ -61,15 +62,28 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 			return out, nil
 		}
 		// There may be no worker to end the message, or one of its descendants.
-		// If this process cannot either, it waits for one that can, and tries again.
-		if sweep(ctx, s.runner) != nil {
+		swept, err := ExpireLate(ctx, s.runner)
+		if err != nil {
+			return queue.Outcome{}, err
+		}
+		if !swept {
 			retryAt = now + sweepRetry
 		}
 	}
 }
 
-// ExpireLate ends the late messages, for an engine with its own WaitOutcome.
-func ExpireLate(ctx context.Context, r Runner) error { return sweep(ctx, r) }
+// ExpireLate ends the late messages for WaitOutcome. On a read-only store it
+// returns false and no error: the caller waits for another process to end them.
+func ExpireLate(ctx context.Context, r Runner) (swept bool, _ error) {
+	err := sweep(ctx, r)
+	if errors.Is(err, queue.ErrReadOnly) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("ending late messages: %w", err)
+	}
+	return true, nil
+}
 
 // CheckReceipts validates the argument of WaitCancelled.
 func CheckReceipts(receipts []queue.Receipt) error {
@@ -141,9 +155,8 @@ func (s *Client) Cancel(ctx context.Context, ref queue.Ref) (running bool, err e
 		return false, err
 	}
 	// The marker for a parent's descendants is durable. If cancelling them fails
-	// here, the next Reap repeats it and returns the error.
-	_ = sweep(ctx, s.runner)
-	return running, nil
+	// here, the next Reap repeats it.
+	return running, incomplete("cancelling descendants and deleting expired records", sweep(ctx, s.runner))
 }
 
 // Reprocess implements queue.Store.

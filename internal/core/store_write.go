@@ -146,7 +146,7 @@ func (s *Client) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returne
 	}
 	out, err := run(ctx, s, &Op{Kind: Settle, Reaps: true, Call: call("reap", o)}, func(tx *Tx) ([]queue.Returned, error) {
 		if o.Receipt == nil {
-			return tx.reap(o)
+			return tx.reap(o, !Passed(o.StartBy))
 		}
 		out, err := tx.reapOne(*o.Receipt, o.MaxExpiries)
 		return []queue.Returned{out}, err
@@ -154,15 +154,22 @@ func (s *Client) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returne
 	if err != nil || o.Receipt != nil {
 		return out, err
 	}
-	// An error must not hide the reaped leases. The next Reap meets it again.
 	err = Maintain(ctx, s.runner)
 	if len(out) > 0 {
-		return out, nil
+		return out, incomplete("firing schedules and deleting expired records", err)
 	}
 	if u, ok := errors.AsType[*queue.UncertainError](err); ok && u.Refused == nil {
 		u.Result = out
 	}
 	return nil, err
+}
+
+// Passed reports whether t, a reading of this process's clock, is set and in the
+// past. It also asks the wall clock, because the monotonic one stops during a
+// suspend.
+func Passed(t time.Time) bool {
+	now := time.Now()
+	return !t.IsZero() && (now.After(t) || now.Round(0).After(t))
 }
 
 // Clear implements queue.Store.
@@ -193,9 +200,8 @@ func (s *Client) remove(ctx context.Context, name string, removal Removal) (uint
 		return step{removed, q.continueRemoval()}, nil
 	}, func(u *queue.UncertainError, out step) { u.Result = out.Removed })
 	if err == nil && !out.Done {
-		// The marker is durable, so the call has succeeded. If a step fails, the
-		// next change to the queue repeats it and returns its error.
-		_ = FinishRemoval(ctx, s.runner, name)
+		// The marker is durable. The next change to the queue repeats a failed step.
+		err = incomplete("deleting the removed messages", FinishRemoval(ctx, s.runner, name))
 	}
 	return out.Removed, err
 }
@@ -210,9 +216,8 @@ func (s *Client) Configure(ctx context.Context, name string, o queue.ConfigureOp
 		return tx.writable(name).setSettings(edit, o.FailedNamespace), nil
 	}, nil)
 	if err == nil && !done {
-		// The settings are durable, so the call has succeeded. If a step fails,
-		// claims continue the review.
-		_ = s.finishReview(ctx, name)
+		// The settings are durable. If a step fails, claims continue the review.
+		err = incomplete("applying the limits to every group", s.finishReview(ctx, name))
 	}
 	return err
 }

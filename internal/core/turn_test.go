@@ -94,7 +94,7 @@ func TestClaimsFinishAnInterruptedReview(t *testing.T) {
 	}
 	interrupted := func(concurrency int) {
 		f.failWrite = 2
-		f.is(f.Configure(ctx, "q", queue.ConfigureOptions{GroupConcurrency: new(concurrency)}), nil)
+		f.isIncomplete(f.Configure(ctx, "q", queue.ConfigureOptions{GroupConcurrency: new(concurrency)}))
 		f.equal(f.failWrite, 0)
 		f.is(f.check(), nil)
 	}

@@ -20,7 +20,7 @@ func TestEveryReadErrorRollsBack(t *testing.T) {
 		func() error { return errOf(f.List(ctx, "q", queue.ListOptions{State: queue.Live})) },
 		func() error { return errOf(f.List(ctx, "q", queue.ListOptions{Namespace: new("")})) },
 		func() error {
-			return f.write(func(tx *Tx) error { return errOf(tx.reap(must(validate.ReapOptions(queue.ReapOptions{})))) })
+			return f.write(func(tx *Tx) error { return errOf(tx.reap(must(validate.ReapOptions(queue.ReapOptions{})), true)) })
 		},
 		f.reap, // only sweeps
 		func() error { return errOf(f.Children(ctx, queue.Ref{Queue: "q", ID: "parent"})) },

@@ -46,6 +46,10 @@ func Result[T any](ctx context.Context, s queue.Store, result T, err error) (T, 
 	return result, nil
 }
 
+// Committed reports whether the call that returned err has made its change. Its
+// result is then valid, and must be shown to the user together with any error.
+func Committed(err error) bool { return err == nil || errors.Is(err, queue.ErrIncomplete) }
+
 var errNoResult = errors.New("the change was committed, but its result is unknown")
 
 // Apply commits the changes, resolves an uncertain commit, and returns the result

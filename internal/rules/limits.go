@@ -101,3 +101,8 @@ const (
 	// MaxFollowUps is the most changes a handler may attach to one delivery.
 	MaxFollowUps = MaxUpdate
 )
+
+// MaxReapDelays limits consecutive postponements of reaping. Without it, a store
+// that is always slow, or a phone that suspends more than once per lease, would
+// never be reaped.
+const MaxReapDelays = 3

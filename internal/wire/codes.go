@@ -20,6 +20,7 @@ var errorKinds = []struct {
 	code   string
 	status int
 }{
+	{queue.ErrIncomplete, "incomplete", http.StatusInternalServerError},
 	{queue.ErrUncertain, "uncertain", http.StatusServiceUnavailable},
 	{queue.ErrUnresolved, "unresolved", http.StatusServiceUnavailable},
 	{queue.ErrNoStore, "no_store", http.StatusServiceUnavailable},
@@ -64,7 +65,7 @@ var errorKinds = []struct {
 // ErrorCode returns the code and the HTTP status of err.
 func ErrorCode(err error) (code string, status int) {
 	_, stale := errors.AsType[StaleLock](err)
-	if stale && !errors.Is(err, queue.ErrUncertain) {
+	if stale && !errors.Is(err, queue.ErrUncertain) && !errors.Is(err, queue.ErrIncomplete) {
 		return "stale_lock", http.StatusServiceUnavailable
 	}
 	for _, k := range errorKinds {

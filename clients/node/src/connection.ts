@@ -70,6 +70,9 @@ export class Connection {
   /** The same for connections that have the same server and token. */
   readonly identity: string;
 
+  /** Called with the duration of each change that does not wait by design. */
+  onTimed?: (elapsedMs: number) => void;
+
   readonly #base: URL;
   readonly #socketPath?: string;
   readonly #headers: http.OutgoingHttpHeaders = { "Content-Type": "application/json" };
@@ -108,7 +111,11 @@ export class Connection {
 
   post<Route extends keyof Posts>(route: Route, body: Body<Posts[Route]>, signal?: AbortSignal) {
     const url = new URL(route, this.#base);
-    return this.#call(route, url, JSON.stringify(body), poolFor(route, body), signal) as Promise<Reply<Posts[Route]>>;
+    const pool = poolFor(route, body);
+    const stopwatch = new Stopwatch();
+    return this.#call(route, url, JSON.stringify(body), pool, signal).finally(() => {
+      if (pool === "others") this.onTimed?.(stopwatch.elapsedMs);
+    }) as Promise<Reply<Posts[Route]>>;
   }
 
   async #call(route: string, url: URL, body: string | undefined, pool: PoolName, signal?: AbortSignal) {

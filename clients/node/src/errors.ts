@@ -42,7 +42,7 @@ export function isTransient(error: unknown): error is HoldfastError {
 
 /** Reports whether the server or its store is down for all workers. */
 export function isOutage(error: unknown): boolean {
-  return isTransient(error) && !["io", "too_many_waits"].includes(error.code);
+  return isTransient(error) && !["io", "incomplete", "too_many_waits"].includes(error.code);
 }
 
 /** Reports whether the store refuses a change only until space is freed or an import ends. */

@@ -1068,13 +1068,15 @@ export interface components {
             queue?: string;
             /** @description the messages that caused a batch, or an ack with follow-ups, to be refused */
             refused?: components["schemas"]["Refusal"][];
+            /** @description with the code incomplete: the response for the change that was committed */
+            result?: unknown;
             /** @description the revision of an uncertain commit, if it took effect */
             revision?: number;
             /** @description the request may or may not have taken effect */
             uncertain?: boolean;
         };
         /** @enum {string} */
-        ErrorCode: "cancelled" | "child_lost" | "closed" | "corrupt" | "damaged" | "denied" | "doubtful" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "invalid" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "media_type" | "method" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "queue_full" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
+        ErrorCode: "cancelled" | "child_lost" | "closed" | "corrupt" | "damaged" | "denied" | "doubtful" | "duplicate" | "failed_exists" | "flow_failed" | "forbidden" | "full" | "gone" | "importing" | "in_flight" | "incomplete" | "invalid" | "invalid_payload" | "invalid_receipt" | "io" | "leased" | "media_type" | "method" | "needs_operator" | "no_route" | "no_selection" | "no_store" | "not_failed" | "not_found" | "queue_full" | "read_only" | "replaced" | "stale" | "stale_lock" | "timed_out" | "too_large" | "too_many_waits" | "unauthorized" | "unavailable" | "uncertain" | "unresolved" | "unsafe" | "unsupported" | "version" | "waiting";
         ErrorPattern: {
             count: number;
             /** @description the latest failure */
@@ -1585,6 +1587,8 @@ export interface components {
         /** @enum {string} */
         ReapCause: "deadline" | "worker_died" | "operator";
         ReapIn: {
+            /** @description the lease that the caller's workers use. If set, expired leases are left alone for that long after the store was slow or unavailable, as in a claim */
+            lease_ms?: number;
             /** @description the maximum number of leases to end; default: 100 */
             limit?: number;
             /** @description fail a message once this many of its leases have expired since its checkpoint last changed, or 100 times as many in total; default: 10 */
@@ -1595,6 +1599,8 @@ export interface components {
             receipt?: string;
         };
         ReapOut: {
+            /** @description expired leases may have been left alone; see lease_ms */
+            postponed?: boolean;
             /** @description one element for each lease that ended */
             returned: components["schemas"]["Returned"][];
         };

@@ -47,6 +47,7 @@ export class Pool {
     this.connection = connection;
     this.due = new DueWatch(connection, signal, onFailure);
     this.reaper = new Reaper(connection, signal, onFailure);
+    connection.onTimed = (elapsedMs) => this.reaper.noteCall(elapsedMs);
   }
 
   leave(member: Member): void {

@@ -1,4 +1,6 @@
+import type { Schemas } from "./api.js";
 import { type Connection, maxBackoffMs, pause, Stopwatch } from "./connection.js";
+import { HoldfastError } from "./errors.js";
 import type { Settings } from "./workoptions.js";
 
 /** What the reaper needs from a worker. */
@@ -72,6 +74,11 @@ export class Reaper {
     this.#outage = false;
   }
 
+  /** Postpones the next reap after a slow request, because other workers could not renew either. */
+  noteCall(elapsedMs: number): void {
+    if (elapsedMs > this.#leaseMs(longestPostponementMs) / 3) this.#postpone();
+  }
+
   /**
    * Gives all workers time to renew their leases before the next reap, which would
    * otherwise make running messages run twice.
@@ -114,23 +121,30 @@ export class Reaper {
     const workers = [...this.#workers];
     for (const limit of new Set(workers.map((worker) => worker.options.maxExpiries))) {
       try {
-        await this.#reap(workers.filter((worker) => worker.options.maxExpiries === limit), limit);
-        this.#postponements = 0;
+        const postponed = await this.#reap(workers.filter((worker) => worker.options.maxExpiries === limit), limit);
+        if (!postponed) this.#postponements = 0;
       } catch (error) {
         if (!this.#closed.aborted) this.#onFailure(error);
       }
     }
   }
 
-  async #reap(workers: Reaped[], maxExpiries: number): Promise<void> {
+  /** Reports whether the server may have left expired leases alone. */
+  async #reap(workers: Reaped[], maxExpiries: number): Promise<boolean> {
     const queues = [...new Set(workers.map((worker) => worker.queue))];
-    const request = { queues, limit: reapLimit, max_expiries: maxExpiries };
-    const { returned } = await this.#connection.post("reap", request, this.#closed);
+    // Given the lease, the server ends none by its deadline if this request waits for the store.
+    const leaseMs = this.#postponements < maxPostponements ? this.#leaseMs(longestPostponementMs) : undefined;
+    const request = { queues, limit: reapLimit, max_expiries: maxExpiries, lease_ms: leaseMs };
+    const { returned, postponed = false } = await this.#connection.post("reap", request, this.#closed).catch((error) => {
+      if (!(error instanceof HoldfastError) || error.code !== "incomplete") throw error;
+      this.#onFailure(error);
+      return error.body?.result as Schemas["ReapOut"];
+    });
     for (const worker of workers) {
       for (const { queue, expiries = 0 } of returned) {
         if (queue === worker.queue) worker.noteReaped(expiries);
       }
     }
-    if (returned.length === reapLimit) await this.#reap(workers, maxExpiries);
+    return returned.length === reapLimit ? this.#reap(workers, maxExpiries) : postponed;
   }
 }

@@ -83,3 +83,24 @@ serverTest("after an outage, another worker's lease is not reaped before it can 
   await f.client.post("ack", { receipt });
   assert.deepEqual(started, ["new"]);
 });
+
+serverTest("after a slow request, another worker's lease is not reaped before it can renew", async (f, t) => {
+  await f.client.enqueue("q", { payload: "running elsewhere" });
+  const receipt = await f.claim();
+  await f.client.post("extend", { receipt, lease_ms: 1 });
+  const realNow = Date.now;
+  let skippedMs = 0;
+  t.mock.method(Date, "now", () => realNow() + skippedMs);
+  const slow = await f.proxied((route) => void (route === "claim" && (skippedMs = 60_000)));
+  const started: unknown[] = [];
+  f.work((job) => void started.push(job.payload), {}, slow);
+  await f.until(() => f.count("wait-due") > 0);
+  await f.client.enqueueAndWait("q", { payload: "new" });
+  assert.deepEqual([started, f.count("reap")], [["new"], 0]);
+});
+
+serverTest("a reap names its lease, so that the server does not reap after a long wait", async (f) => {
+  f.work(() => {}, { leaseMs: 20_000 }, await f.proxied(() => {}));
+  await f.until(() => f.count("reap") > 0);
+  assert.equal(JSON.parse(f.requests.get("reap")!).lease_ms, 20_000);
+});

@@ -2,10 +2,12 @@ local REAP_WINDOW = 1000
 local MAX_ERROR_BYTES = 1024
 local TOTAL_FACTOR = 100
 
--- reap needs the queues by name and in order. Store.Reap finds them.
+-- reap needs the queues by name and in order. Store.Reap finds them, and
+-- converts StartBy to the server's clock.
 function calls.reap(o)
   if o.Receipt then return {tx.reapOne(o.Receipt, o.MaxExpiries)} end
   local out = {}
+  if o.StartBy > 0 and tx.now > o.StartBy then return out end
   for _, name in ipairs(o.Queues) do
     local q = tx.writable(name)
     for _, e in ipairs(q:endedLeases(o.Limit - #out)) do
@@ -29,6 +31,15 @@ function calls.overdueQueues(last, limit)
     last = name
   end
   return {Queues = names, Last = last}
+end
+
+-- overdueAmong returns the time, and the named queues that have an expired lease.
+function calls.overdueAmong(names)
+  local overdue = {}
+  for _, name in ipairs(names) do
+    if tx.queue(name):index('lease'):first('', number(tx.now + 1)) then overdue[#overdue + 1] = name end
+  end
+  return {Now = tx.now, Queues = overdue}
 end
 
 function Queue:endedLeases(limit)

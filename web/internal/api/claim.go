@@ -5,6 +5,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -95,14 +96,14 @@ func (s *Server) waitToClaim(ctx context.Context, in claimIn) error {
 	failed := make(chan error, 1)
 	go func() {
 		defer cancel()
-		failed <- s.reapUntilDone(ctx, in.Queue)
+		failed <- s.reapUntilDone(ctx, in)
 	}()
 	err := s.Store.WaitDue(ctx, in.Queue)
 	cancel()
 	return cmp.Or(<-failed, err)
 }
 
-func (s *Server) reapUntilDone(ctx context.Context, name string) error {
+func (s *Server) reapUntilDone(ctx context.Context, in claimIn) error {
 	for wait := reapEvery; ; {
 		select {
 		case <-ctx.Done():
@@ -110,10 +111,10 @@ func (s *Server) reapUntilDone(ctx context.Context, name string) error {
 		case <-time.After(wait):
 		}
 		var mine bool
-		if mine, wait = s.takeReapTurn(name); !mine {
+		if mine, wait = s.takeReapTurn(in.Queue); !mine {
 			continue
 		}
-		if err := s.reapQueue(ctx, name); err != nil && ctx.Err() == nil {
+		if err := s.reapQueue(ctx, in); err != nil && ctx.Err() == nil {
 			return err
 		}
 	}
@@ -131,9 +132,11 @@ func (s *Server) takeReapTurn(name string) (mine bool, next time.Duration) {
 	return true, reapEvery
 }
 
-func (s *Server) reapQueue(ctx context.Context, name string) error {
-	_, err := s.Store.Reap(ctx, queue.ReapOptions{Queues: []string{name}})
-	_, err = s.resolve(ctx, err)
+func (s *Server) reapQueue(ctx context.Context, in claimIn) error {
+	_, _, err := s.reapGuarded(ctx, queue.ReapOptions{Queues: []string{in.Queue}}, time.Duration(in.LeaseMS)*time.Millisecond)
+	if incomplete, ok := errors.AsType[*queue.IncompleteError](err); ok {
+		return incomplete.Err // the claim itself has committed nothing
+	}
 	return err
 }
 
@@ -146,9 +149,11 @@ func (s *Server) claimNow(ctx context.Context, in claimIn, o queue.ClaimOptions)
 	// A reap also maintains other queues, whose errors must not stop this one.
 	var reapErr error
 	if !in.NoReap {
-		reapErr = s.reapQueue(ctx, in.Queue)
+		reapErr = s.reapQueue(ctx, in)
 	}
+	end := s.guard.begin()
 	c, err := s.Store.Claim(ctx, in.Queue, o)
+	end(err)
 	c, err = ops.Result(ctx, s.Store, c, err)
 	if err != nil {
 		return claimedLine{}, err

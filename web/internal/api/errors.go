@@ -4,6 +4,7 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -31,6 +32,11 @@ type serverError struct{ code, text string }
 
 func (e *serverError) Error() string { return e.text }
 
+// An unknownResult wraps a queue.IncompleteError for which the handler has no result.
+type unknownResult struct{ error }
+
+func (e unknownResult) Unwrap() error { return e.error }
+
 func badf(format string, args ...any) error {
 	return wire.Error(fmt.Sprintf(format, args...))
 }
@@ -53,6 +59,8 @@ type errorLine struct {
 	Revision  uint64          `json:"revision,omitempty" doc:"the revision of an uncertain commit, if it took effect"`
 	Uncertain bool            `json:"uncertain,omitempty" doc:"the request may or may not have taken effect"`
 	Enqueued  []wire.Enqueued `json:"enqueued,omitempty" doc:"the messages that an uncertain enqueue may have added"`
+
+	Result json.RawMessage `json:"result,omitempty" doc:"with the code incomplete: the response for the change that was committed"`
 }
 
 type refusalLine struct {

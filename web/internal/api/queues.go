@@ -3,6 +3,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -81,12 +82,16 @@ func configure(ctx context.Context, s *Server, in configureIn) (wire.Settings, e
 		return wire.Settings{}, err
 	}
 	if o != (queue.ConfigureOptions{}) {
-		if _, err := s.resolve(ctx, s.Store.Configure(ctx, in.Queue, o)); err != nil {
+		_, err = s.resolve(ctx, s.Store.Configure(ctx, in.Queue, o))
+		if !ops.Committed(err) {
 			return wire.Settings{}, err
 		}
 	}
-	st, err := s.Store.Status(ctx, queue.StatusOptions{Queues: []string{in.Queue}})
-	return wire.SettingsOf(st.Queues[in.Queue].Settings), err
+	st, readErr := s.Store.Status(ctx, queue.StatusOptions{Queues: []string{in.Queue}})
+	if err != nil && readErr != nil {
+		return wire.Settings{}, unknownResult{err}
+	}
+	return wire.SettingsOf(st.Queues[in.Queue].Settings), cmp.Or(err, readErr)
 }
 
 func setPeriodic(ctx context.Context, s *Server, in wire.Periodic) (wire.Periodic, error) {

@@ -6,8 +6,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -56,6 +58,9 @@ func (s *Server) routeHandler(r route) http.Handler {
 			if line.Code == "too_many_waits" || line.Code == "queue_full" {
 				w.Header().Set("Retry-After", "1")
 			}
+			if line.Code == "incomplete" && !errors.As(err, new(unknownResult)) {
+				line.Result, _ = json.Marshal(out) // plain data
+			}
 			writeJSON(w, status, line)
 			return
 		}
@@ -63,9 +68,8 @@ func (s *Server) routeHandler(r route) http.Handler {
 	})
 }
 
-func (s *Server) call(w http.ResponseWriter, req *http.Request, r route) (any, error) {
+func (s *Server) call(w http.ResponseWriter, req *http.Request, r route) (_ any, err error) {
 	in := reflect.New(r.in).Interface()
-	var err error
 	if r.body > 0 {
 		err = decodeBody(w, req, r.body, in)
 	} else {
@@ -76,8 +80,17 @@ func (s *Server) call(w http.ResponseWriter, req *http.Request, r route) (any, e
 	}
 	ctx, cancel := context.WithTimeout(req.Context(), storeTimeout)
 	defer cancel()
+	if r.method != http.MethodPost || slices.Contains(longRoutes, r.path) {
+		return r.do(ctx, s, in)
+	}
+	end := s.guard.begin()
+	defer func() { end(err) }()
 	return r.do(ctx, s, in)
 }
+
+// longRoutes are the POST routes that wait or scan by design, so that their
+// duration does not show a slow store.
+var longRoutes = []string{"/v1/claim", "/v1/wait-due", "/v1/wait-outcome", "/v1/select-failed"}
 
 // writeJSON writes v without HTML escaping.
 func writeJSON(w http.ResponseWriter, status int, v any) {

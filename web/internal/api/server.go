@@ -54,6 +54,7 @@ type Server struct {
 
 	reapMu    sync.Mutex
 	reapTimes *lru.Cache[string, time.Time] // by queue: when a waiting claim last reaped it
+	guard     reapGuard
 }
 
 // New returns a server for store.
@@ -73,6 +74,7 @@ func New(store queue.Store, c Config) *Server {
 	s.selections, _ = lru.New[string, *selection](maxSelections)
 	s.claimTimes, _ = lru.New[queue.Receipt, time.Time](maxTimedClaims)
 	s.reapTimes, _ = lru.New[string, time.Time](max(c.MaxWaiters, 1))
+	s.guard.postponed, _ = lru.New[queueSet, postponement](maxPostponed)
 	for _, r := range routes {
 		s.mux.Handle(r.method+" "+r.path, s.routeHandler(r))
 	}

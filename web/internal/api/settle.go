@@ -193,10 +193,12 @@ type reapIn struct {
 	Receipt     string   `json:"receipt" doc:"end this lease, even if it has not expired"`
 	Limit       int      `json:"limit" doc:"the maximum number of leases to end; default: 100"`
 	MaxExpiries uint64   `json:"max_expiries" doc:"fail a message once this many of its leases have expired since its checkpoint last changed, or 100 times as many in total; default: 10"`
+	LeaseMS     int64    `json:"lease_ms" doc:"the lease that the caller's workers use. If set, expired leases are left alone for that long after the store was slow or unavailable, as in a claim"`
 }
 
 type reapOut struct {
-	Returned []wire.Returned `json:"returned" doc:"one element for each lease that ended"`
+	Returned  []wire.Returned `json:"returned" doc:"one element for each lease that ended"`
+	Postponed bool            `json:"postponed,omitempty" doc:"expired leases may have been left alone; see lease_ms"`
 }
 
 func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
@@ -208,7 +210,15 @@ func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
 		}
 		o.Receipt = &r
 	}
-	returned, err := s.Store.Reap(ctx, o)
-	returned, err = ops.Result(ctx, s.Store, returned, err)
-	return reapOut{convert(returned, wire.ReturnedOf)}, err
+	if in.LeaseMS == 0 || o.Receipt != nil {
+		returned, err := s.Store.Reap(ctx, o)
+		returned, err = ops.Result(ctx, s.Store, returned, err)
+		return reapOut{Returned: convert(returned, wire.ReturnedOf)}, err
+	}
+	lease, err := leaseOf(in.LeaseMS)
+	if err != nil {
+		return out, err
+	}
+	returned, postponed, err := s.reapGuarded(ctx, o, lease)
+	return reapOut{convert(returned, wire.ReturnedOf), postponed}, err
 }

@@ -3,6 +3,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"strings"
@@ -194,4 +195,37 @@ func (s *fixture) before(state, body string) string {
 		must[failOut](s.t, 200, second(s.post("/v1/fail", `{"receipt":"`+d.Receipt+`"}`)))
 	}
 	return strings.ReplaceAll(body, "RECEIPT", d.Receipt)
+}
+
+// An incompleteStore commits each change, and fails in the step after it.
+type incompleteStore struct{ queue.Store }
+
+var errIncomplete = &queue.IncompleteError{Step: "sweeping", Err: queue.ErrUnavailable}
+
+func (incompleteStore) Cancel(context.Context, queue.Ref) (bool, error) { return true, errIncomplete }
+
+func (incompleteStore) DeleteQueue(context.Context, string) (uint64, error) { return 7, errIncomplete }
+
+func (s incompleteStore) Configure(ctx context.Context, name string, o queue.ConfigureOptions) error {
+	return cmp.Or[error](s.Store.Configure(ctx, name, o), errIncomplete)
+}
+
+func (incompleteStore) Reap(context.Context, queue.ReapOptions) ([]queue.Returned, error) {
+	return []queue.Returned{{Queue: "q", ID: "a"}}, errIncomplete
+}
+
+func TestIncompleteChangeHasItsResult(t *testing.T) {
+	s := newFixture(t)
+	s.store.Store = incompleteStore{s.store.Store}
+	for _, c := range []struct{ path, body, want string }{
+		{"/v1/cancel", `{"queue":"q","id":"a"}`, `"running":true`},
+		{"/v1/delete-queue", `{"queue":"q"}`, `"deleted":7`},
+		{"/v1/configure", `{"queue":"q","concurrency":7}`, `"concurrency":7`},
+		{"/v1/reap", `{}`, `"id":"a"`},
+	} {
+		status, body := s.post(c.path, c.body)
+		if l := refused(t, status, body, 500, "incomplete"); !strings.Contains(string(l.Result), c.want) {
+			t.Errorf("%s: got %s, want a result with %s", c.path, body, c.want)
+		}
+	}
 }

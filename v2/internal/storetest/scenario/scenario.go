@@ -83,7 +83,7 @@ func (c Scenario) Run(fs fsguard.FS, j *explore.Journal) {
 			err := step(ctx, s, r)
 			var u *queue.UncertainError
 			switch {
-			case err == nil:
+			case err == nil, errors.Is(err, queue.ErrIncomplete): // the change is committed
 				j.Ack(key, nil)
 				done = true
 			case errors.As(err, &u):

@@ -43,7 +43,7 @@ terminal, clear asks for confirmation.`,
 				sess.WarnMisspelled(ctx, s, args[0])
 				n, err := s.Clear(ctx, args[0], queue.ClearOptions{Leased: leased})
 				n, err = ops.Result(ctx, s, n, err)
-				if err != nil {
+				if !ops.Committed(err) {
 					return err
 				}
 				sess.RecordChange("removed", "the messages of "+args[0])
@@ -55,7 +55,7 @@ terminal, clear asks for confirmation.`,
 				} else {
 					sess.Printf("removed %s from %s\n", display.Plural(int64(n), "message"), args[0])
 				}
-				return nil
+				return err
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
@@ -88,7 +88,7 @@ does not exist is not an error.`,
 				sess.WarnMisspelled(ctx, s, name)
 				n, err := s.DeleteQueue(ctx, name)
 				n, err = ops.Result(ctx, s, n, err)
-				if err != nil {
+				if !ops.Committed(err) {
 					return err
 				}
 				sess.RecordChange("deleted", "queue "+name)
@@ -97,10 +97,10 @@ does not exist is not an error.`,
 						Queue   string `json:"queue"`
 						Deleted uint64 `json:"deleted"`
 					}{name, n})
-					return nil
+					return err
 				}
 				sess.Printf("deleted queue %s and %s\n", name, display.Plural(int64(n), "message"))
-				return nil
+				return err
 			}), clierr.Details{Queue: name})
 		},
 	}

@@ -35,19 +35,20 @@ func setQueue(ctx context.Context, sess *session.Session, name string, args []st
 	}
 	return clierr.With(open(ctx, func(s session.Store) error {
 		sess.WarnMisspelled(ctx, s, name)
-		// Reading first means that no error can follow a successful change.
+		// Reading first means that a failed read cannot hide a change.
 		st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
 		if err != nil {
 			return err
 		}
 		if len(args) > 0 {
-			if _, err := ops.Resolve(ctx, s, s.Configure(ctx, name, o)); err != nil {
+			_, err = ops.Resolve(ctx, s, s.Configure(ctx, name, o))
+			if !ops.Committed(err) {
 				return err
 			}
 			sess.RecordChange("set", strings.Join(args, " ")+" of "+name)
 		}
 		printQueueSettings(sess, name, configured(st.Queues[name], o))
-		return nil
+		return err
 	}), clierr.Details{Queue: name})
 }
 

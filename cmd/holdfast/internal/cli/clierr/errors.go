@@ -94,10 +94,14 @@ func (e *StoppedError) Unwrap() error { return context.Canceled }
 
 // Interrupted reports whether a call was canceled before it entered a commit.
 func Interrupted(err error) bool {
-	return errors.Is(err, context.Canceled) && !errors.Is(err, queue.ErrUncertain)
+	return errors.Is(err, context.Canceled) && !enteredCommit(err)
 }
 
 // TimedOut reports whether a call timed out before it entered a commit.
 func TimedOut(err error) bool {
-	return errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, queue.ErrUncertain)
+	return errors.Is(err, context.DeadlineExceeded) && !enteredCommit(err)
+}
+
+func enteredCommit(err error) bool {
+	return errors.Is(err, queue.ErrUncertain) || errors.Is(err, queue.ErrIncomplete)
 }

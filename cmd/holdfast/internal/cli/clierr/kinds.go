@@ -87,6 +87,7 @@ var Kinds = []Kind{
 	{transfer.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover {store}"},
 	{core.ErrMarker, "refused", ExitRefused, ""},
 
+	{queue.ErrIncomplete, "incomplete", ExitIO, "holdfast health {store}"},
 	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover {store}"},
 	{queue.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
 	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover {store}"},

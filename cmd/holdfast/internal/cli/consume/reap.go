@@ -68,7 +68,7 @@ func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions
 		sess.WarnMisspelled(ctx, s, o.Queues...)
 		reaped, err := s.Reap(ctx, o)
 		reaped, err = ops.Result(ctx, s, reaped, err)
-		if err != nil {
+		if !ops.Committed(err) {
 			return err
 		}
 		for _, r := range reaped {
@@ -84,7 +84,7 @@ func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions
 		case o.Limit:
 			sess.Note("more", "there may be more; run: %s", sess.Repeat(o.Queues))
 		}
-		return nil
+		return err
 	})
 }
 

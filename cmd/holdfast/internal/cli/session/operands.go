@@ -4,10 +4,12 @@ package session
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/queue"
 )
 
 // MaxConcurrent limits the operands in flight. Concurrent calls share a commit.
@@ -59,6 +61,10 @@ func (sess *Session) EachOperand(ctx context.Context, verb string, ops []Operand
 		case r.err == nil:
 			done++
 			r.print()
+		case errors.Is(r.err, queue.ErrIncomplete):
+			done++
+			r.print()
+			sess.Report(r.err)
 		case clierr.Interrupted(r.err):
 			if len(ops) == 1 {
 				return r.err

@@ -163,3 +163,39 @@ func (f *refusingStore) Update(context.Context, ...queue.Change) ([]queue.Applie
 func (*uncertainStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
 	return queue.Status{}, nil
 }
+
+// An incompleteStore commits each change, and is interrupted in the step after it.
+type incompleteStore struct{ uncertainStore }
+
+var errIncomplete = &queue.IncompleteError{Step: "sweeping", Err: context.Canceled}
+
+func (*incompleteStore) Cancel(context.Context, queue.Ref) (bool, error) { return true, errIncomplete }
+
+func (*incompleteStore) Clear(context.Context, string, queue.ClearOptions) (uint64, error) {
+	return 7, errIncomplete
+}
+
+func (*incompleteStore) DeleteQueue(context.Context, string) (uint64, error) { return 7, errIncomplete }
+
+func (*incompleteStore) Configure(context.Context, string, queue.ConfigureOptions) error {
+	return errIncomplete
+}
+
+func (*incompleteStore) Reap(context.Context, queue.ReapOptions) ([]queue.Returned, error) {
+	return []queue.Returned{{Queue: "chat", ID: "m"}}, errIncomplete
+}
+
+func TestIncompleteChangeShowsResultAndError(t *testing.T) {
+	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&incompleteStore{})}
+	for args, want := range map[string]string{
+		"cancel chat m":                  "cancelling",
+		"clear chat":                     `"cleared":7`,
+		"delete-queue chat":              `"deleted":7`,
+		"set --queue chat concurrency=7": `"concurrency":7`,
+		"reap":                           `"id":"m"`,
+	} {
+		if got := s.Refused(clierr.ExitIO, "incomplete", strings.Fields(args)...); !strings.Contains(got.Out, want) {
+			t.Errorf("%s: got %+v, want %s", args, got, want)
+		}
+	}
+}

@@ -261,7 +261,9 @@ func openHolder(ctx context.Context, s session.FileStore, w config, log *slog.Lo
 			return f, err
 		}
 		reaped, reapErr := s.Reap(ctx, queue.ReapOptions{Queues: []string{w.queue}, MaxExpiries: w.options.Retry.MaxExpiries})
-		if reapErr != nil {
+		if errors.Is(reapErr, queue.ErrIncomplete) {
+			log.Error("reaping to start on a full disk", "queue", w.queue, "error", reapErr)
+		} else if reapErr != nil {
 			return nil, reapErr
 		}
 		if len(reaped) == 0 {
