@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"example.com/holdfast/internal/rules"
@@ -26,7 +27,8 @@ import (
 // Only nil is success. The errors above may be wrapped, and the outermost one
 // counts. Among joined errors the most severe counts, in the order Fail,
 // RetryAfter, ordinary error, ErrUnknownKind, a pause, Snooze, Discard, so a join
-// never hides a failure.
+// never hides a failure. An error that fmt.Errorf wraps together with a Snooze or a
+// pause is its reason, and counts no failure.
 //
 // A panic or runtime.Goexit is an ordinary error. The error's text, cut at 1 KiB,
 // is logged and stored as the message's last error. The text of a snooze or a pause
@@ -78,9 +80,30 @@ func directiveIn(err error) directive {
 				worst = a
 			}
 		}
+		if worst == nil && reflect.TypeOf(err) == errorfType {
+			return waitAmong(err.Unwrap())
+		}
 		return worst
 	}
 	return nil
+}
+
+// errorfType is the type that fmt.Errorf returns for several %w verbs. Such an
+// error describes one event, whereas errors.Join collects separate ones.
+var errorfType = reflect.TypeOf(fmt.Errorf("%w: %w", ErrTimeout, ErrTimeout))
+
+// waitAmong returns the pause among errs, or else the Snooze, or else nil.
+func waitAmong(errs []error) directive {
+	var found directive
+	for _, err := range errs {
+		switch a := directiveIn(err).(type) {
+		case pause:
+			return a
+		case snooze:
+			found = a
+		}
+	}
+	return found
 }
 
 // severity ranks a directive against an ordinary error, which is 0.
@@ -106,7 +129,7 @@ func severity(a directive) int {
 // without counting a failure. A negative d means 0. Wrap it to give the log and the
 // message's history a reason:
 //
-//	return fmt.Errorf("%v: %w", err, worker.Snooze(time.Minute))
+//	return fmt.Errorf("%w: %w", err, worker.Snooze(time.Minute))
 //
 // For a delay that grows, compute d from the job's Snoozes.
 func Snooze(d time.Duration) error { return snooze{bounded(d)} }
