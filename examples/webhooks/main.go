@@ -62,7 +62,7 @@ func run(ctx context.Context, dir, addr string) error {
 	defer listener.Close()
 	url := "http://" + listener.Addr().String()
 
-	sender, err := NewSender(ctx, store, demoEndpoints(url), http.DefaultClient)
+	sender, err := NewSender(ctx, store, demoEndpoints(url), http.DefaultTransport)
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func run(ctx context.Context, dir, addr string) error {
 }
 
 // NewSender configures the queue.
-func NewSender(ctx context.Context, store queue.Store, endpoints map[string]string, client *http.Client) (*Sender, error) {
+func NewSender(ctx context.Context, store queue.Store, endpoints map[string]string, transport http.RoundTripper) (*Sender, error) {
 	err := store.Configure(ctx, queueName, queue.ConfigureOptions{
 		GroupConcurrency: new(5),         // a slow endpoint cannot take all the slots
 		MaxPending:       new(100_000),   // refuse events long before the disk is full
@@ -102,6 +102,11 @@ func NewSender(ctx context.Context, store queue.Store, endpoints map[string]stri
 	})
 	if err != nil {
 		return nil, err
+	}
+	client := &http.Client{
+		Transport: transport,
+		// A redirect can turn the POST into a GET, whose success would prove nothing.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return &Sender{queue.New[json.RawMessage](store, queueName), endpoints, client}, nil
 }
@@ -168,7 +173,7 @@ func (s *Sender) deliver(ctx context.Context, job *worker.Job[json.RawMessage]) 
 	case resp.StatusCode < 300:
 		return nil
 	case resp.StatusCode == http.StatusTooManyRequests:
-		return worker.PauseGroup(retryAfter(resp.Header.Get("Retry-After")))
+		return fmt.Errorf("%w: %w", err, worker.PauseGroup(retryAfter(resp.Header.Get("Retry-After"))))
 	case resp.StatusCode == http.StatusGone:
 		return worker.Fail(err)
 	}
