@@ -10,11 +10,11 @@ echo two >"$tmp/Ann's photo [1].jpg"
 : >"$tmp/empty.txt"
 ./spool add "$tmp"/*.txt "$tmp"/*.jpg
 
-go build -o "$tmp/receiver" receiver.go
+go build -o "$tmp/receiver" ./receiver
 mkfifo "$tmp/url"
 "$tmp/receiver" >"$tmp/url" &
 pids=$!
 read -r url <"$tmp/url"
 
-SPOOL_URL=$url ./spool run --until-complete --max-delay 1s
+SPOOL_URL=$url ./spool run --until-complete
 holdfast --store "$SPOOL_STORE" ls --state failed

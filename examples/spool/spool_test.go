@@ -3,7 +3,7 @@
 package main
 
 import (
-	"io"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,7 +13,6 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,9 +25,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 
-// setUp queues files that contain their own names, for upload to h. It puts the
-// script on the PATH and changes to the files' directory.
-func setUp(t *testing.T, names []string, h http.HandlerFunc) queue.Store {
+// setUp puts the script on the PATH, points it at h and changes to an empty folder.
+func setUp(t *testing.T, h http.Handler) queue.Store {
 	exampletest.Need(t, "curl")
 	exampletest.InstallCommand(t)
 	store, dir := exampletest.NewStore(t)
@@ -40,124 +38,190 @@ func setUp(t *testing.T, names []string, h http.HandlerFunc) queue.Store {
 	t.Setenv("no_proxy", "*")
 	t.Setenv("SPOOL_STORE", dir)
 	t.Setenv("SPOOL_URL", srv.URL)
+	t.Setenv("SPOOL_CHUNK", strconv.Itoa(chunkSize))
 	t.Chdir(t.TempDir())
-	for _, name := range names {
-		exampletest.Check(t, os.WriteFile(name, []byte(name), 0o600))
-	}
-	exampletest.Run(t, "spool", append([]string{"add"}, names...)...)
 	return store
 }
 
-// drain runs the spool with short retry delays and returns the final counters.
-func drain(t *testing.T, store queue.Store) queue.Counters {
-	exampletest.Run(t, "spool", "run", "--until-complete", "--base-delay=1ms", "--max-delay=1ms")
-	return exampletest.Await(t, store, "uploads", queue.QueueStatus.Complete).Counters
+// addAll queues the files of the folder, and returns the script's output.
+func addAll(t *testing.T) string {
+	names, err := filepath.Glob("*")
+	exampletest.Check(t, err)
+	return exampletest.Run(t, "spool", append([]string{"add"}, names...)...)
+}
+
+// wake does what the README's cron line does.
+func wake(t *testing.T) {
+	addAll(t)
+	exampletest.Run(t, "spool", "run", "--until-idle", "--budget", "8m")
+}
+
+func statusOf(t *testing.T, store queue.Store) queue.QueueStatus {
+	return exampletest.Await(t, store, "uploads", func(queue.QueueStatus) bool { return true })
 }
 
 func TestAnyFileName(t *testing.T) {
-	names := []string{"-", "--help", ` "a" 'b' $(c) \n*`, "[1-3]{a,b}?#%41%", "two\nlines\n", "фото 1.jpg"}
+	s := newServer(noFault)
+	setUp(t, s)
+	names := []string{"-", "--help", ` "a" 'b' $(c) \n*`, "[1-3]{a,b}?#%41%", "фото 1.jpg"}
 	if runtime.GOOS == "linux" {
 		names = append(names, "not UTF-8 \x81\xff")
 	}
-	var received sync.Map
-	drain(t, setUp(t, names, func(_ http.ResponseWriter, r *http.Request) {
-		if body, err := io.ReadAll(r.Body); err == nil {
-			received.Store(path.Base(r.URL.Path), string(body))
-		}
-	}))
-	for _, name := range names {
-		if got, _ := received.Load(name); got != name {
-			t.Errorf("file %q arrived as %q", name, got)
-		}
+	files := []string{write(t, "two\nlines\n", chunksOf(2))}
+	for i, name := range names {
+		files = append(files, write(t, name, strconv.Itoa(i)))
 	}
+	wake(t)
+	exampletest.Check(t, s.check(0, files...))
 }
 
 func TestOnlyPermanentErrorsFail(t *testing.T) {
-	var seen sync.Map
-	store := setUp(t, []string{"302", "408", "429", "503", "403", "deleted"}, func(w http.ResponseWriter, r *http.Request) {
-		_, again := seen.LoadOrStore(r.URL.Path, true)
-		if status, err := strconv.Atoi(path.Base(r.URL.Path)); err == nil && !again {
-			w.WriteHeader(status)
+	s := newServer(func(r *http.Request, nth int) int {
+		if status, err := strconv.Atoi(path.Base(r.URL.Path)); err == nil && nth == 1 {
+			return status
 		}
+		return 0
 	})
+	store := setUp(t, s)
+	var files []string
+	for _, status := range []int{dropped, 302, 408, 503} {
+		files = append(files, write(t, strconv.Itoa(status), "x"))
+	}
+	write(t, "403", "x")
+	write(t, "deleted", "x")
+	addAll(t)
 	exampletest.Check(t, os.Remove("deleted"))
-	if c := drain(t, store); c.Retried != 4 || c.Completed != 4 || c.Failed != 2 {
-		t.Errorf("counters = %+v, want 4 retried and completed, and 2 failed", c)
+	wake(t)
+	exampletest.Check(t, s.check(0, files...))
+	if q := statusOf(t, store); q.Failed != 2 || !q.Complete() {
+		t.Errorf("status = %+v, want 2 failed and nothing waiting", q)
 	}
 }
 
-func TestEachVersionOfAFileIsQueuedOnce(t *testing.T) {
-	names := []string{"sent \u00e9", "rejected"}
-	store := setUp(t, names, func(w http.ResponseWriter, r *http.Request) {
-		if path.Base(r.URL.Path) == "rejected" {
-			w.WriteHeader(http.StatusForbidden)
+func TestTooManyRequestsPausesTheQueue(t *testing.T) {
+	testrun.NeedFull(t, "starts many processes")
+	var puts atomic.Int64
+	store := setUp(t, newServer(func(r *http.Request, _ int) int {
+		if r.Method == http.MethodPut {
+			puts.Add(1)
 		}
+		return http.StatusTooManyRequests
+	}))
+	write(t, "a", chunksOf(2))
+	write(t, "b", "x")
+	wake(t)
+	if q := statusOf(t, store); puts.Load() != 1 || q.Unacked() != 2 {
+		t.Errorf("%d uploads with status %+v, want 1 upload and 2 files waiting", puts.Load(), q)
+	}
+}
+
+func TestEachVersionOfAFileIsSentOnce(t *testing.T) {
+	var rejections atomic.Int64
+	var edited atomic.Bool
+	s := newServer(func(r *http.Request, _ int) int {
+		switch name := path.Base(r.URL.Path); {
+		case name == "rejected" && rejections.Add(1) == 1:
+			return http.StatusForbidden
+		case name == "edited meanwhile" && !edited.Swap(true):
+			write(t, name, "the new text")
+		}
+		return 0
 	})
-	drain(t, store)
-	scan := func() string { return exampletest.Run(t, "spool", "add", names[0], names[1]) }
-	if out := scan(); !strings.Contains(out, "(completed)") || !strings.Contains(out, "(failed)") {
-		t.Errorf("want both files kept, got:\n%s", out)
+	setUp(t, s)
+	write(t, "edited meanwhile", chunksOf(2))
+	rejected := write(t, "rejected", "x")
+	files := []string{write(t, "edited later", "one"), "edited meanwhile: the new text"}
+	wake(t)
+	files = append(files, write(t, "edited later", "two"))
+	exampletest.Check(t, os.Chtimes("edited later", time.Time{}, time.Unix(1e9, 0)))
+	wake(t)
+	exampletest.Check(t, s.check(0, files...))
+
+	exampletest.Run(t, "holdfast", "--store", os.Getenv("SPOOL_STORE"), "reprocess", "--all")
+	wake(t)
+	exampletest.Check(t, s.check(0, append(files, rejected)...))
+}
+
+func TestOneRunOnAFlakyNetwork(t *testing.T) {
+	testrun.NeedFull(t, "starts thousands of processes")
+	s := newServer(everyFifth)
+	setUp(t, s)
+	var files []string
+	for i := range 10 {
+		files = append(files, write(t, fmt.Sprint("video-", i), chunksOf(48)))
 	}
-	exampletest.Check(t, os.Chtimes(names[0], time.Time{}, time.Unix(1e9, 0)))
-	if out := scan(); strings.Count(out, "enqueued") != 1 {
-		t.Errorf("want only the changed file queued, got:\n%s", out)
-	}
+	addAll(t)
+	// The budget must not end the run on a busy machine.
+	exampletest.Run(t, "spool", "run", "--until-idle", "--budget", "1h")
+	exampletest.Check(t, s.check(0, files...))
 }
 
 func TestLongOutage(t *testing.T) {
 	testrun.NeedFull(t, "runs the example for many rounds")
-	var requests atomic.Int64
-	c := drain(t, setUp(t, []string{"a"}, func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body) // or curl waits a second for 100 Continue
-		if requests.Add(1) <= rules.DefaultMaxFailures {
-			panic(http.ErrAbortHandler)
-		}
-	}))
-	if c.Retried != rules.DefaultMaxFailures || c.Completed != 1 {
-		t.Errorf("counters = %+v, want a retry for each dropped request, and 1 completed", c)
+	for _, fault := range []int{dropped, http.StatusServiceUnavailable} {
+		t.Run(fmt.Sprint(fault), func(t *testing.T) {
+			puts := 0
+			s := newServer(func(r *http.Request, nth int) int {
+				if r.Method == http.MethodPut {
+					puts = nth
+				}
+				if puts <= rules.DefaultMaxFailures {
+					return fault
+				}
+				return 0
+			})
+			setUp(t, s)
+			file := write(t, "a", "x")
+			addAll(t)
+			// A script has no fake clock, so the flag shortens the delays instead.
+			exampletest.Run(t, "spool", "run", "--until-complete", "--max-delay=1ms")
+			exampletest.Check(t, s.check(0, file))
+		})
 	}
 }
 
-func TestScheduledRunTestsTheNetworkOnce(t *testing.T) {
-	var offline atomic.Bool
-	offline.Store(true)
-	store := setUp(t, []string{"a"}, func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body)
-		if offline.Swap(false) {
-			panic(http.ErrAbortHandler)
-		}
-	})
-	for _, want := range []uint64{0, 1} {
-		exampletest.Run(t, "spool", "run", "--until-idle", "--budget", "8m")
-		c := exampletest.Await(t, store, "uploads", func(queue.QueueStatus) bool { return true }).Counters
-		if c.Claimed != want || c.Completed != want {
-			t.Fatalf("counters = %+v, want %d claimed and completed", c, want)
-		}
+func TestScheduledRunTestsTheServerOnce(t *testing.T) {
+	var fault atomic.Int64
+	s := newServer(func(*http.Request, int) int { return int(fault.Load()) })
+	store := setUp(t, s)
+	file := write(t, "a", "x")
+	for _, status := range []int64{dropped, http.StatusServiceUnavailable} {
+		fault.Store(status)
+		wake(t)
 	}
+	if c := statusOf(t, store).Counters; c.Claimed != 0 {
+		t.Errorf("counters = %+v, want no claim during the outage", c)
+	}
+	fault.Store(0)
+	wake(t)
+	exampletest.Check(t, s.check(0, file))
 }
 
-func TestKillDuringUpload(t *testing.T) {
-	urls, killed := make(chan string, 100), make(chan struct{})
-	store := setUp(t, []string{"a"}, func(_ http.ResponseWriter, r *http.Request) {
-		urls <- r.URL.Path
-		<-killed
+func TestKillRepeatsOnlyTheInterruptedChunk(t *testing.T) {
+	var stuck atomic.Bool
+	killed := make(chan struct{})
+	s := newServer(func(r *http.Request, nth int) int {
+		if r.Method == http.MethodPut && nth == 3 {
+			stuck.Store(true)
+			<-killed
+		}
+		return 0
 	})
+	store := setUp(t, s)
+	file := write(t, "a", chunksOf(4))
+	addAll(t)
 	kill := exampletest.Start(t, exec.Command("spool", "run"))
-	exampletest.Await(t, store, "uploads", func(queue.QueueStatus) bool { return len(urls) > 0 })
+	exampletest.Await(t, store, "uploads", func(queue.QueueStatus) bool { return stuck.Load() })
 	kill()
 	close(killed)
-	// The lease lasts until curl exits. Reap here rather than wait 15 s for the worker.
+	// The lease lasts until the script has exited, which is long before cron's next run.
 	exampletest.Await(t, store, "uploads", func(q queue.QueueStatus) bool {
 		_, err := store.Reap(t.Context(), queue.ReapOptions{})
 		exampletest.Check(t, err)
 		return q.Processing == 0
 	})
-	if c := drain(t, store); c.Completed != 1 || len(urls) != 2 {
-		t.Fatalf("%d uploads with counters %+v, want 2 uploads and 1 completed", len(urls), c)
-	}
-	if first, second := <-urls, <-urls; first != second {
-		t.Errorf("uploaded to %s and then to %s", first, second)
-	}
+	wake(t)
+	exampletest.Check(t, s.check(1, file))
 }
 
 func TestDemo(t *testing.T) {

@@ -1,5 +1,5 @@
 // Receiver is the upload server for demo.sh. It prints its URL, drops the first
-// two requests, rejects empty files and discards what it receives.
+// two uploads, rejects empty files and discards what it receives.
 package main
 
 import (
@@ -13,9 +13,12 @@ import (
 )
 
 func main() {
-	var requests atomic.Int64
+	var uploads atomic.Int64
 	fmt.Println(httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if requests.Add(1) <= 2 {
+		if r.Method != http.MethodPut {
+			return
+		}
+		if uploads.Add(1) <= 2 {
 			panic(http.ErrAbortHandler) // closes the connection
 		}
 		n, err := io.Copy(io.Discard, r.Body)
