@@ -27,11 +27,11 @@ type Fault = (route: string, answer: string) => Promise<"drop" | void> | "drop" 
 
 export class Fixture {
   readonly #t: TestContext;
-  readonly #dir = mkdtempSync(join(tmpdir(), "holdfast-"));
-  readonly #env = { ...process.env, HOLDFAST_STORE: join(this.#dir, "store") };
+  readonly dir = mkdtempSync(join(tmpdir(), "holdfast-"));
+  readonly #env = { ...process.env, HOLDFAST_STORE: join(this.dir, "store") };
   readonly #workers: (() => Promise<void>)[] = [];
   #server?: ChildProcess;
-  readonly socketPath = join(this.#dir, "socket");
+  readonly socketPath = join(this.dir, "jobs.sock");
   token = "";
   client!: Client;
 
@@ -54,7 +54,7 @@ export class Fixture {
     t.after(async () => {
       await Promise.allSettled(this.#workers.map((stop) => stop()));
       await this.kill();
-      rmSync(this.#dir, { recursive: true });
+      rmSync(this.dir, { recursive: true });
     });
   }
 
@@ -64,7 +64,7 @@ export class Fixture {
   }
 
   async start(): Promise<void> {
-    const tokenFile = join(this.#dir, "token");
+    const tokenFile = join(this.dir, "token");
     const args = ["serve", "--json", "--unix", this.socketPath, "--token-file", tokenFile];
     this.#server = spawn("holdfast", args, { env: this.#env, stdio: ["ignore", "pipe", "ignore"] });
     await once(this.#server.stdout!, "data");
