@@ -15,6 +15,7 @@ export type ErrorCode =
   | "bad_response"
   | "outcome_lost"
   | "abandoned"
+  | "reaped"
   | "stuck"
   | "suspect";
 

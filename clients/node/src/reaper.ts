@@ -10,6 +10,8 @@ export interface Reaped {
 
   /** Called when a message of the queue has been reaped for that many times. */
   noteReaped(expiries: number): void;
+
+  report(error: unknown): void;
 }
 
 const reapEveryMs = 5000;
@@ -140,11 +142,17 @@ export class Reaper {
       this.#onFailure(error);
       return error.body?.result as Schemas["ReapOut"];
     });
-    for (const worker of workers) {
-      for (const { queue, expiries = 0 } of returned) {
-        if (queue === worker.queue) worker.noteReaped(expiries);
-      }
+    for (const message of returned) {
+      const ofQueue = workers.filter((worker) => worker.queue === message.queue);
+      for (const worker of ofQueue) worker.noteReaped(message.expiries ?? 0);
+      ofQueue[0]?.report(reapedError(message));
     }
     return returned.length === reapLimit ? this.#reap(workers, maxExpiries) : postponed;
   }
+}
+
+function reapedError({ queue, id, attempt, cause, result }: Schemas["Returned"]): HoldfastError {
+  const why = cause === "worker_died" ? "its worker died" : "its lease expired";
+  const state = result === "reaped" ? "pending again" : result;
+  return new HoldfastError("reaped", `${queue}/${id}, attempt ${attempt}: ${why}, and the message is ${state}`);
 }

@@ -59,6 +59,14 @@ serverTest("a crash fails no message of another queue or client in the process",
   assert.match((await f.client.get("outcome", { queue: "q", id: "bad" })).error!, /^lease expired 2 times/);
 });
 
+serverTest("a message that fails by its expiries is reported", async (f) => {
+  await f.client.enqueue("q", { id: "bad", payload: "bad" });
+  await f.client.post("claim", { queue: "q", lease_ms: 100 });
+  const errors: string[] = [];
+  f.work(() => {}, { leaseMs: 1000, maxExpiries: 1, onError: (error) => errors.push((error as Error).message) });
+  await f.until(() => errors.includes("q/bad, attempt 1: its lease expired, and the message is failed"));
+});
+
 /** Adds a message to "q" whose lease has expired that many times. */
 async function addSuspect(f: Fixture, expiries: number) {
   await f.client.enqueue("q", { id: "suspect", payload: "suspect" });
