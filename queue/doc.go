@@ -87,7 +87,8 @@
 //  4. Groups take turns. A group moves to the back with each claim, and joins at
 //     the back when it gets its first live message. It keeps its place while it
 //     is skipped. Messages without a group share one turn.
-//  5. Within a turn, the message that was enqueued first goes first.
+//  5. Within a turn, the message that was enqueued first goes first. One that
+//     keeps snoozing goes to the back; see [ReleaseOptions.Snooze].
 //
 // # Expiry
 //

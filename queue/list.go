@@ -24,7 +24,7 @@ const (
 type Entry struct {
 	Queue, ID, Generation string
 	State                 State
-	Seq                   uint64 // position in enqueue order
+	Seq                   uint64 // position in enqueue order; see ReleaseOptions.Snooze
 	EnqueuedAt            time.Time
 	NotBefore             time.Time // zero: none
 	NotAfter              time.Time // zero: none

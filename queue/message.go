@@ -247,6 +247,11 @@ type ReleaseOptions struct {
 	// Snooze counts the release in Delivery.Snoozes, from which a worker can compute
 	// a delay that grows. Set it if the job could not proceed and asked to be tried
 	// later, but not for a planned wait or a shutdown.
+	//
+	// From the second snooze since its checkpoint last changed, the message goes to
+	// the back of the queue, so that it cannot keep others from running. A listing in
+	// progress may then return it twice. It keeps its position if it has a Key, or
+	// if a newer message with its ID waits for it.
 	Snooze bool
 
 	// Unhandled records that the worker has no handler for the message's kind.

@@ -131,7 +131,8 @@ func severity(a directive) int {
 //
 //	return fmt.Errorf("%w: %w", err, worker.Snooze(time.Minute))
 //
-// For a delay that grows, compute d from the job's Snoozes.
+// For a delay that grows, compute d from the job's Snoozes. A message that keeps
+// snoozing goes to the back of its queue; see queue.ReleaseOptions.Snooze.
 func Snooze(d time.Duration) error { return snooze{bounded(d)} }
 
 type snooze struct{ delay time.Duration }

@@ -91,3 +91,20 @@ func TestEveryAttemptKeepsItsReason(t *testing.T) {
 		want(t, "snoozes", e.Snoozes, 1)
 	})
 }
+
+// Each of the first messages is due again before the last of them has run.
+func TestSlowSnoozesDoNotStarveTheQueue(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("a", "b", "c", "reachable")
+		w := s.start(Options{}, func(_ context.Context, job *Job[string]) error {
+			if job.ID == "reachable" {
+				return nil
+			}
+			time.Sleep(10 * time.Second)
+			return Snooze(15 * time.Second)
+		})
+		s.pass(2 * time.Minute)
+		w.wantStop()
+		want(t, "completed", s.seen(EventCompleted), []string{"completed reachable"})
+	})
+}

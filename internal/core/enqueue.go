@@ -88,15 +88,21 @@ func (q *queueTx) kept(id, generation string) queue.Enqueued {
 func (q *queueTx) newMessage(payload []byte) *Message {
 	m := &Message{
 		Generation: q.tx.Commit + "." + strconv.Itoa(q.tx.generations),
-		Seq:        q.Next,
+		Seq:        q.takeSeq(),
 		State:      queue.Ready,
 		Payload:    newPayload(payload),
 		EnqueuedAt: q.tx.Now.Millis(),
 	}
 	q.tx.generations++
-	q.Next = increment(q.Next, "the sequence number")
 	q.Counters.Enqueued++
 	return m
+}
+
+// takeSeq returns a sequence number that is behind every message of the queue.
+func (q *queueTx) takeSeq() uint64 {
+	seq := q.Next
+	q.Next = increment(seq, "the sequence number")
+	return seq
 }
 
 // eachOfBatch calls f for n messages and returns all their errors as one

@@ -92,10 +92,21 @@ func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
 	q.tx.setDelay(&m, o.Delay)
 	m.Uncounted++
 	if o.Snooze {
-		m = *m.edited(func(x *Meta) { x.Snoozes++ })
+		q.countSnooze(&m, s)
 	}
 	q.Counters.Released++
 	q.putSlot(id, s, Slot{s.Pending, &m})
+}
+
+// countSnooze counts a snooze of m, a copy of the claimed message of s. From the
+// second without progress, m goes to the back of the queue. Snoozes have no limit,
+// so a few slow messages at the front could otherwise take every claim. A message
+// that others of its key or ID may be waiting for has to stay ahead of them.
+func (q *queueTx) countSnooze(m *Message, s Slot) {
+	*m = *m.edited(func(x *Meta) { x.Snoozes++ })
+	if m.Meta.Snoozes > 1 && m.Key == "" && s.Pending == nil {
+		m.Seq = q.takeSeq()
+	}
 }
 
 // trackUnhandled starts or ends the time for which no worker has had a handler

@@ -56,11 +56,17 @@ function tx.enqueue(name, message, flow)
   return {Queue = name, ID = id, Generation = m.Generation, Revision = tx.revision()}
 end
 
+-- takeSeq returns a sequence number that is behind every message of the queue.
+function Queue:takeSeq()
+  local seq = self.Next
+  self.Next = increment(seq, 'the sequence number')
+  return seq
+end
+
 -- newMessage returns a new generation at the end of the queue.
 function Queue:newMessage(payload)
-  local token, seq = tx.newToken(), self.Next
+  local token, seq = tx.newToken(), self:takeSeq()
   addPayload(token, payload)
-  self.Next = increment(seq, 'the sequence number')
   self:count('Enqueued')
   return {
     Generation = token, Seq = seq, State = 'ready', Payload = token, Size = #payload, EnqueuedAt = tx.now,

@@ -35,9 +35,12 @@ function tx.trackUnhandled(m)
   if since ~= old then m.Meta = with(meta(m), {UnhandledSince = since}) end
 end
 
--- countSnooze changes m, which must be a copy.
-function tx.countSnooze(m)
+-- countSnooze changes m, a copy of the claimed message of s. From the second
+-- snooze without progress, m goes to the back of the queue, unless others of its
+-- key or ID may be waiting for it.
+function Queue:countSnooze(m, s)
   m.Meta = with(meta(m), {Snoozes = (meta(m).Snoozes or 0) + 1})
+  if m.Meta.Snoozes > 1 and m.Key == '' and not s.Pending then m.Seq = self:takeSeq() end
 end
 
 local function millis(micros)

@@ -54,7 +54,7 @@ function tx.release(r, o)
   q:recordAttempt(r.ID, s.Claimed, o.Unhandled and 'unhandled' or o.Delay > 0 and 'snoozed' or 'released', o.Error)
   local m = unreaped(s.Claimed)
   m.Returned, m.Lease, m.Uncounted = o.Unhandled and 'unhandled' or 'released', nil, m.Uncounted + 1
-  if o.Snooze then tx.countSnooze(m) end
+  if o.Snooze then q:countSnooze(m, s) end
   if o.Sleep then m.Returned = 'slept' end
   tx.trackUnhandled(m)
   tx.setDelay(m, o.Delay)

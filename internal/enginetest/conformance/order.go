@@ -9,6 +9,8 @@ import (
 var orderCases = []testCase{
 	{"by enqueue order, not due time", orderByPlace},
 	{"a returned message keeps its place", orderReturned},
+	{"a repeated snooze goes to the back", orderSnoozed},
+	{"a snooze stays ahead of its key and its ID", orderSnoozedHolds},
 	{"a scheduled older generation blocks only its ID", orderOlderWaits},
 }
 
@@ -35,6 +37,42 @@ func orderReturned(s *fixture) {
 	s.Advance(minute)
 	equal(s, "reaped", len(s.reap(queue.ReapOptions{})), 6)
 	s.takes(mail, 10, "a b c d e f")
+}
+
+// snoozeFirst claims the next message, which must be id, and snoozes it for no time.
+func (s *fixture) snoozeFirst(id string) {
+	s.must(s.Store.Release(s.ctx, s.take(mail, id).Receipt, queue.ReleaseOptions{Snooze: true}))
+}
+
+func orderSnoozed(s *fixture) {
+	s.puts(mail, "a", "b")
+	s.snoozeFirst("a")
+	s.snoozeFirst("a")
+	s.put(mail, "c")
+	equal(s, "peek", idsOf(s.peek(mail, 10)), "b a c")
+
+	s.snoozeFirst("b")
+	d := s.take(mail, "b")
+	s.must(s.Store.SaveCheckpoint(s.ctx, d.Receipt, []byte("1")))
+	s.must(s.Store.Release(s.ctx, d.Receipt, queue.ReleaseOptions{Snooze: true}))
+	equal(s, "after progress", idsOf(s.peek(mail, 10)), "b a c")
+	s.snoozeFirst("b")
+	s.takes(mail, 10, "a c b")
+}
+
+func orderSnoozedHolds(s *fixture) {
+	s.put(mail, "a", key("k"))
+	s.put(mail, "b", key("k"))
+	s.put(mail, "c")
+	s.put(mail, "d")
+	s.snoozeFirst("a")
+	s.snoozeFirst("a")
+	s.take(mail, "a")
+
+	s.snoozeFirst("c")
+	s.put(mail, "c", ifExists(queue.Replace))
+	s.snoozeFirst("c")
+	s.takes(mail, 10, "c d")
 }
 
 func orderOlderWaits(s *fixture) {

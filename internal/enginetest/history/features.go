@@ -85,7 +85,8 @@ func (x Mix) primeFeatures() (out []Step) {
 		fails, holds := x.IDs[1], x.IDs[2]
 		out = append(out, unique(fails), load(fails), Step{Op: Retry, Most: 1}, unique(holds), load(holds))
 	}
-	if x.has(Checkpoints) { // leaves a leased message with a checkpoint
+	if x.has(Checkpoints) { // leaves two leased messages: one has snoozed, and one has a checkpoint
+		out = append(out, Step{Op: Enqueue, Queue: name, IDs: []string{"s"}}, load("s"), Step{Op: Release, Snooze: true}, load("s"))
 		out = append(out, load(x.IDs[0]), Step{Op: SaveCheckpoint, Version: 1})
 	}
 	if x.has(Limits) {

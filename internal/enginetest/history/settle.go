@@ -25,6 +25,30 @@ func (m *Model) byReceipt(text string) (*message, Result) {
 
 func stale(x *message) Result { return Result{Refused: queue.ErrStale.Error(), Current: x.attempts} }
 
+// snooze counts a snooze, and moves x to the back if it keeps snoozing.
+func (m *Model) snooze(x *message) {
+	x.snoozes++
+	if x.snoozes == 1 || x.key != "" || len(m.selected(x.queue, x.id, "")) > 1 {
+		return
+	}
+	m.reach("snooze: a repeated one moves the message to the back")
+	old := x.place
+	q := m.queue(x.queue)
+	x.seq = q.next
+	q.next++
+	for _, y := range m.messages {
+		if y.parent == old {
+			y.parent = x.place
+		}
+	}
+	for i, s := range m.schedules {
+		if s.previous == old {
+			m.schedules[i].previous = x.place
+		}
+	}
+	slices.SortFunc(m.messages, func(a, b *message) int { return a.compare(b.place) })
+}
+
 // settle applies any step with a receipt except Reap.
 func (m *Model) settle(st Step, got *Result) (want Result) {
 	x, refusal := m.byReceipt(st.Receipt)
@@ -67,7 +91,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		}
 		x.uncounted++
 		if st.Snooze {
-			x.snoozes++
+			m.snooze(x)
 		}
 		q.counters.Released++
 		m.endIfLate(x)
