@@ -217,3 +217,54 @@ func TestASnoozedMessageDoesNotHoldUpAPool(t *testing.T) {
 		s.wantEnd(50 * time.Second)
 	})
 }
+
+// Every case runs "long" until the budget ends, twice.
+func TestAJobThatIsTooLongForTheBudgetFails(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		before time.Duration // of each run, spent on another message
+		handle func(ctx context.Context, s *fixture, job *Job[string]) error
+		failed uint64
+	}{
+		{"stopped", 0, func(ctx context.Context, _ *fixture, _ *Job[string]) error {
+			return sleep(ctx, time.Hour)
+		}, 1},
+		{"abandoned", 0, func(context.Context, *fixture, *Job[string]) error {
+			time.Sleep(testBudget + time.Minute)
+			return nil
+		}, 1},
+		{"stops itself", 0, func(context.Context, *fixture, *Job[string]) error {
+			time.Sleep(testBudget + time.Second)
+			return Snooze(0)
+		}, 1},
+		{"began late", testBudget / 2, func(ctx context.Context, _ *fixture, _ *Job[string]) error {
+			return sleep(ctx, time.Hour)
+		}, 0},
+		{"made progress", 0, func(ctx context.Context, s *fixture, job *Job[string]) error {
+			must(0, s.store.SaveCheckpoint(ctx, job.Receipt, fmt.Append(nil, job.Attempt())))
+			return sleep(ctx, time.Hour)
+		}, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withFixture(t, func(s *fixture) {
+				s.enqueue("long")
+				for _, failed := range []uint64{0, c.failed} {
+					must(queue.New[string](s.store, "mail").Enqueue(s.t.Context(), "other", queue.EnqueueOptions{Priority: 1}))
+					ctx, cancel := context.WithTimeout(s.t.Context(), testBudget)
+					s.untilIdle(ctx, Options{Retry: RetryPolicy{MaxFailures: 1}}, func(ctx context.Context, job *Job[string]) error {
+						if job.Value == "other" {
+							return sleep(ctx, c.before)
+						}
+						return c.handle(ctx, s, job)
+					})
+					cancel()
+					want(s.t, "failed", s.status("mail").Failed, failed)
+					s.pass(time.Minute)
+				}
+				if c.failed > 0 {
+					want(s.t, "error", s.failed("long").Error, errOverrun.Error())
+				}
+			})
+		})
+	}
+}

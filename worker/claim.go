@@ -36,6 +36,8 @@ type claim struct {
 	cancelled time.Time // time of cancellation, or of the coming timeout; zero: none
 	cause     error     // of the cancellation
 
+	overrunAt time.Time // end of a budget that the attempt must fit in; zero: none
+
 	claimed mark      // start of the claim call
 	leased  time.Time // start of the last claim or renewal call; zero: renew now
 
@@ -162,6 +164,7 @@ func (s *slots) abandon(m *claim) {
 	m.running = false
 	m.elapsed = s.clock.now.Sub(m.started)
 	s.release(m, ErrDraining)
+	m.settleAs(m.failIfOverrun(m.verdict, s.clock.now), s.random)
 }
 
 // release queues an immediate release, which does not count as a failure.

@@ -16,7 +16,7 @@ var (
 
 	// ErrDraining means that the worker is shutting down. If the handler
 	// returns the context's error, its message is released without counting a
-	// failure.
+	// failure, unless it is too long for the budget of [RunUntilIdle].
 	ErrDraining = errors.New("the worker is shutting down")
 
 	// ErrCancelled means that Store.Cancel was called for the message. If the

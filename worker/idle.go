@@ -27,6 +27,11 @@ import (
 // Run does, and that is not an error. Without one, it runs for as long as
 // producers or schedules add messages as fast as it handles them.
 //
+// So that a job that is too long for the budget does not use up every run, an
+// attempt that the drain stops counts as a failure if it began in the first half
+// of the budget and has not changed its checkpoint. A message's first attempt is
+// exempt.
+//
 // With a budget, it also waits for a message that can be claimed within 30 s and
 // before the deadline, such as after a retry delay, a rate window or a timed
 // pause. It does not wait for a tick. It stops waiting once a minute has passed

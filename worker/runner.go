@@ -61,13 +61,13 @@ func (r *runner) start(m *claim) {
 }
 
 // compareCheckpoint marks m as advanced if the store has a checkpoint other than
-// the delivered one. If the read fails, the run at worst ends early and leaves
-// the message to the next. It runs in the handler's goroutine.
+// the delivered one. If the read fails, the run at worst ends early, or counts
+// one failure for an overrun. It runs in the handler's goroutine.
 func (r *runner) compareCheckpoint(m *claim, delivered []byte) {
 	if m.advanced.Load() {
 		return
 	}
-	e, err := r.store.Show(r.shutdown.claimCtx, m.d.Receipt.Ref())
+	e, err := r.store.Show(r.shutdown.settleCtx, m.d.Receipt.Ref())
 	if err == nil && e.Checkpoint != nil && !bytes.Equal(e.Checkpoint, delivered) {
 		m.advanced.Store(true)
 	}

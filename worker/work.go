@@ -50,6 +50,9 @@ func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	suspects := false
 	for _, d := range c.Deliveries {
 		m := &claim{source: s.source, d: d, claimed: began, leased: w.clock.leasedSince(began)}
+		if w.untilIdle != nil {
+			m.overrunAt = w.untilIdle.overrunAt(m)
+		}
 		w.slots.add(m)
 		w.events.emit(eventFor(EventClaimed, m), "")
 		m.suspect = w.isolation.isSuspect(m)
@@ -88,6 +91,7 @@ func (w *worker) finish(m *claim, v verdict) {
 		w.events.emit(e, "")
 	}
 	w.isolation.survived(m, v)
+	v = m.failIfOverrun(v, w.clock.now)
 	if w.untilIdle != nil {
 		w.untilIdle.noteResult(m, v)
 	}
