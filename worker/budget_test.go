@@ -268,3 +268,20 @@ func TestAJobThatIsTooLongForTheBudgetFails(t *testing.T) {
 		})
 	}
 }
+
+func TestARunWaitsForARetryAfterASnoozedMessageHasGone(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("snoozed", "retried")
+		s.withinBudget(func(_ context.Context, job *Job[string]) error {
+			switch {
+			case job.ID == "snoozed":
+				return Snooze(time.Hour)
+			case job.Attempt() == 1:
+				s.cancel("snoozed")
+				return errUnavailable
+			}
+			return nil
+		})
+		want(t, "completed", s.status("mail").Counters.Completed, 1)
+	})
+}

@@ -141,32 +141,48 @@ func (u *untilIdle) check() {
 	})
 }
 
-// skipped counts the messages that the run does not wait for.
-func (u *untilIdle) skipped() (n uint64) {
-	for _, action := range u.returned {
+// skipped returns the messages that a run with a budget does not wait for.
+func (u *untilIdle) skipped() (refs []queue.Ref) {
+	if u.deadline.IsZero() {
+		return nil
+	}
+	for ref, action := range u.returned {
 		if action != ActionPause {
-			n++
+			refs = append(refs, ref)
 		}
 	}
-	return n
+	return refs
 }
 
-// nextDue is the store's NextDue, but without a MessageIn if only the skipped
-// messages are waiting. It does not run in the loop's goroutine.
-func (u *untilIdle) nextDue(ctx context.Context, names []string, skipped uint64) (queue.Due, error) {
+// nextDue is the store's NextDue, but it does not let the run wait if only the
+// skipped messages are waiting. It does not run in the loop's goroutine.
+func (u *untilIdle) nextDue(ctx context.Context, names []string, skipped []queue.Ref) (queue.Due, error) {
 	due, err := u.store.NextDue(ctx, names...)
-	if err != nil || due.MessageIn == 0 || skipped == 0 {
+	if err != nil || due.MessageIn == 0 || due.MessageIn > longestIdleWait || len(skipped) == 0 {
 		return due, err
 	}
 	status, err := u.store.Status(ctx, queue.StatusOptions{Queues: names})
 	if err != nil {
 		return due, err
 	}
-	var waiting uint64
+	var others uint64
 	for _, q := range status.Queues {
-		waiting += q.Ready + q.Scheduled
+		others += q.Ready + q.Scheduled
 	}
-	if waiting <= skipped {
+	if others > uint64(len(skipped)) {
+		return due, nil
+	}
+	// A skipped message may have expired since, or gone to another worker.
+	for _, ref := range skipped {
+		outcome, err := u.store.Outcome(ctx, ref)
+		if err != nil {
+			return due, err
+		}
+		if others > 0 && (outcome.State == queue.Ready || outcome.State == queue.Scheduled) {
+			others--
+		}
+	}
+	if others == 0 {
 		due.MessageIn = 0
 	}
 	return due, nil
