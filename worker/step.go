@@ -101,12 +101,13 @@ func Step[T any](ctx context.Context, name string, f func(context.Context) (T, e
 	if errors.As(err, new(sleeping)) {
 		failure = errSleptInStep
 	}
+	if j.attached.version() != version {
+		// The step stays unsaved, or reprocessing would skip it and lose them. If
+		// it has failed, each further call would attach them again.
+		return zero, j.fail(name, errAttachedInStep)
+	}
 	if err != nil {
 		return zero, fmt.Errorf("step %q: %w", name, err)
-	}
-	if j.attached.version() != version {
-		// The step stays unsaved, or reprocessing would skip it and lose them.
-		return zero, j.fail(name, errAttachedInStep)
 	}
 
 	encoded, err := rules.EncodeValue(value)

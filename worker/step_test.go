@@ -163,6 +163,20 @@ func TestAttachingInAStepFailsTheMessage(t *testing.T) {
 	}
 }
 
+func TestAttachingInAFailedStepFailsTheMessage(t *testing.T) {
+	r := try(t.Context(), func(ctx context.Context, m *Job[string]) error {
+		for range 3 {
+			_, _ = Step(ctx, "attaches", func(context.Context) (int, error) {
+				m.OnAck(queue.EnqueueChange{Queue: "next"})
+				return 0, errDisk
+			})
+		}
+		return nil
+	}, "", queue.Delivery{}, Options{})
+	want(t, "settlement", r.Action, ActionFail)
+	want(t, "follow-ups", len(r.Changes), 0)
+}
+
 func TestStepAfterTheHandlersOwnCheckpoint(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("step", "sleep")
