@@ -19,13 +19,17 @@ var (
 	trailerRE   = regexp.MustCompile(`^(\s|\PL*$|note: |Node\.js v|\(Use )`)
 )
 
+// OutputFollows is the second line of an error whose first line is its headline.
+// The end of a command's standard error comes after it.
+const OutputFollows = "end of stderr:"
+
 // Headline returns the line of an error that says what went wrong. That is usually
 // the first, but in a Python traceback or a command's output it comes near the end.
 func Headline(text string) string {
 	text = strings.TrimSpace(text)
-	first, _, multiline := strings.Cut(text, "\n")
+	first, rest, multiline := strings.Cut(text, "\n")
 	first = strings.TrimSpace(first)
-	if !multiline {
+	if !multiline || strings.HasPrefix(rest, OutputFollows) {
 		return first
 	}
 	prefix := commandRE.FindString(text)

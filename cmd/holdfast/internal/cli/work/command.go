@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
+	"example.com/holdfast/internal/ops"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
@@ -232,9 +233,19 @@ func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, a
 	return p.Wait()
 }
 
-// commandError returns the last error for a command that has failed.
+// commandError returns the last error for a command that has failed. The history
+// keeps only the start of an error, so a long one begins with the line of stderr
+// that says what went wrong.
 func commandError(prefix string, end supervise.Result) error {
-	return errors.New(describeEnd(prefix, end, rules.MaxErrorBytes))
+	text := describeEnd(prefix, end, rules.MaxErrorBytes)
+	if len(text) <= rules.MaxAttemptErrorBytes || !strings.Contains(text, "\n") {
+		return errors.New(text)
+	}
+	const separator = "\n" + ops.OutputFollows + "\n"
+	headline := ops.Headline(text)
+	room := rules.MaxAttemptErrorBytes - len(separator)
+	headline = strings.ToValidUTF8(headline[:min(len(headline), room)], "")
+	return errors.New(withStderr(headline, separator, end, rules.MaxErrorBytes))
 }
 
 // describeEnd says how a command ended, followed by as much of the end of its
@@ -244,10 +255,17 @@ func describeEnd(prefix string, end supervise.Result, limit int) string {
 	if end.Status.Signaled() {
 		text = fmt.Sprintf("%sended by signal %d (%[2]v)", prefix, end.Status.Signal())
 	}
-	if tail := strings.TrimSpace(strings.ToValidUTF8(end.StderrTail, "\uFFFD")); tail != "" {
-		text += ": "
-		excess := max(0, len(text)+len(tail)-limit)
-		text += strings.ToValidUTF8(tail[excess:], "")
+	return withStderr(text, ": ", end, limit)
+}
+
+// withStderr appends separator and the end of a command's stderr to text, within
+// limit bytes. It returns text alone if stderr is blank.
+func withStderr(text, separator string, end supervise.Result, limit int) string {
+	tail := strings.TrimSpace(strings.ToValidUTF8(end.StderrTail, "\uFFFD"))
+	if tail == "" {
+		return text
 	}
-	return text
+	text += separator
+	excess := max(0, len(text)+len(tail)-limit)
+	return text + strings.ToValidUTF8(tail[excess:], "")
 }

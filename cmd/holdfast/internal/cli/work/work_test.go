@@ -101,6 +101,17 @@ func TestWorkTryLater(t *testing.T) {
 	}
 }
 
+// The history keeps only the start of an error, where a progress meter would be.
+func TestWorkKeepsTheReasonOfARetry(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Must("enqueue", "chat", "1", "--id", "m")
+	const script = `[ "$HOLDFAST_ATTEMPT" = 1 ] || exit 65; printf '%0900d\nquota exceeded\n' 0 >&2; exit 1`
+	s.RunWork("chat", "--", "/bin/sh", "-c", script)
+	if shown := s.Must("show", "chat", "m"); !strings.Contains(shown, "exit status 1: quota exceeded\n") {
+		t.Errorf("show does not have the reason of the first attempt:\n%s", shown)
+	}
+}
+
 func TestWorkKeepsTheEndOfStderr(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1", "--id", "m")
