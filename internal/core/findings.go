@@ -174,7 +174,7 @@ func (j judge) leases(q QueueFacts) {
 		j.Add(queue.Finding{
 			Code: queue.FindingOverdueLeases, Severity: j.overdue(q.OverdueSince), Queue: q.Name, Since: time.UnixMilli(q.OverdueSince),
 			Detail: fmt.Sprintf("nobody has reaped %s; the first ended %s ago", counted(n, "expired lease"), seconds(max(0, j.age(q.OverdueSince)))),
-			Remedy: "start a worker, which reaps them, or run: holdfast reap " + q.Name,
+			Remedy: "start a worker, which reaps them (if workers keep exiting, read their error); or run: holdfast reap " + q.Name,
 		})
 	}
 	if q.LeaseAhead != "" {

@@ -127,8 +127,8 @@ func (j judge) holders(name string, list []HolderFacts) (obstacles []obstacle) {
 			since: h.AdvancedAt,
 			detail: fmt.Sprintf("%s has been processing without a new checkpoint or progress for %s, and holds up %s",
 				h.ID, seconds(j.age(h.AdvancedAt)), strings.Join(waiting, " and ")),
-			remedy: "see its attempt and receipt (holdfast show " + name + " " + h.ID + "); if it hangs, restart its worker, " +
-				"or fail it so that the others run (holdfast fail RECEIPT --error hangs); if it is only slow, have it report progress",
+			remedy: "see its attempt and receipt (holdfast show " + name + " " + h.ID + "); if it hangs, restart its worker " +
+				"with a timeout (--attempt-timeout, Options.Timeout), or fail it so that the others run (holdfast fail RECEIPT --error hangs); if it is only slow, have it report progress",
 		})
 	}
 	return obstacles

@@ -151,6 +151,9 @@ func (s *Server) claimNow(ctx context.Context, in claimIn, o queue.ClaimOptions)
 	if !in.NoReap {
 		reapErr = s.reapQueue(ctx, in)
 	}
+	if errors.Is(reapErr, queue.ErrUnavailable) { // a claim would wait as long again
+		return claimedLine{}, reapErr
+	}
 	end := s.guard.begin()
 	c, err := s.Store.Claim(ctx, in.Queue, o)
 	end(err)

@@ -17,11 +17,14 @@ import (
 type stallingStore struct {
 	queue.Store
 	reapDelay, pauseDelay time.Duration
-	pauseErr              error
+	reapErr, pauseErr     error
 }
 
 func (s *stallingStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
 	time.Sleep(s.reapDelay)
+	if s.reapErr != nil {
+		return nil, s.reapErr
+	}
 	return s.Store.Reap(ctx, o)
 }
 
@@ -49,6 +52,15 @@ func withExpiredLease(t *testing.T, test func(t *testing.T, s *fixture, store *s
 				return strings.Contains(answer, `"id":"a"`)
 			})
 		})
+	}
+}
+
+func TestClaimReportsAnOutageAfterOneCall(t *testing.T) {
+	s := newFixture(t)
+	s.store.Store = &stallingStore{Store: s.store.Store, reapErr: queue.ErrUnavailable}
+	s.post("/v1/enqueue", `{"queue":"q","id":"a","payload":1}`)
+	if _, answer := s.post("/v1/claim", `{"queue":"q","lease_ms":30000}`); !strings.Contains(answer, `"unavailable"`) {
+		t.Errorf("got %s, want the outage that the reap has met", answer)
 	}
 }
 

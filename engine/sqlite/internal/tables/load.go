@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"reflect"
+	"strings"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
@@ -149,7 +150,7 @@ func (t *Tables) ReadPayload(p *core.Payload) (data []byte, damage string, err e
 func Verify(c Conn, tx *core.Tx) error {
 	var result string
 	if err := c.Query("PRAGMA integrity_check(1)", nil, []any{&result}, nil); err != nil || result != "ok" {
-		return cmp.Or(err, corrupt("integrity check: %s", result))
+		return cmp.Or(err, corrupt("integrity check: %s", strings.ReplaceAll(result, "\n", " ")))
 	}
 	if err := tx.Check(); err != nil {
 		return err

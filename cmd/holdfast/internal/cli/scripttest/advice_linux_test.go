@@ -53,6 +53,7 @@ func TestAdviceOnAGroupWritableVolume(t *testing.T) {
 		s.find(s.run(3, "holdfast init --store volume"), flag+".* new directory inside")
 		s.run(0, "holdfast init; holdfast enqueue q 1")
 		mountVolume(s)
+		s.find(s.run(3, "holdfast health --json"), `"remedy":"[^"]*`+flag)
 		refusal := s.run(3, "holdfast status")
 		s.works(s.find(refusal, flag))
 		s.run(0, s.suggested(refusal)+"; holdfast claim q")

@@ -17,6 +17,8 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+const allowUnsafeRoot = "add --allow-unsafe-root to each command"
+
 // explain returns the text of an error with its remedy, and a suggested command
 // or "".
 func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, run string) {
@@ -38,7 +40,7 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 		text = strings.Replace(text, "; "+e.Remedy(), "", 1) // it follows as advice or as a command
 	}
 	if shared, ok := errors.AsType[*filestore.SharedDirError](err); ok {
-		advice, chmod := shared.Advice("add --allow-unsafe-root to each command")
+		advice, chmod := shared.Advice(allowUnsafeRoot)
 		text = strings.Replace(text, shared.Error(), shared.Reason+"; "+advice, 1)
 		if len(chmod) == 0 {
 			return text, ""
@@ -90,6 +92,14 @@ func (sess *Session) Outage(err error) queue.Finding {
 		finding.Remedy = "free some space on the store's disk"
 	} else if run != "" {
 		finding.Remedy = "run " + sess.Redact(run)
+	}
+	if shared, ok := errors.AsType[*filestore.SharedDirError](err); ok {
+		remedy, chmod := shared.Advice(allowUnsafeRoot)
+		finding.Detail = shared.Reason
+		finding.Remedy = remedy
+		if len(chmod) > 0 {
+			finding.Remedy += ": " + sess.Redact(run)
+		}
 	}
 	return finding
 }
