@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -68,6 +69,7 @@ func TestDocumentedExample(t *testing.T) {
 }
 
 func TestEveryChangeIsDetected(t *testing.T) {
+	testrun.NeedFull(t, "makes many copies")
 	backup := example(t)
 	check := func(changed []byte, format string, args ...any) {
 		if _, err := rewrite(changed); !refused(err) {

@@ -327,6 +327,7 @@ func TestCrash(t *testing.T) {
 
 // A second crash, at each operation of the recovery from the first.
 func TestCrashTwice(t *testing.T) {
+	testrun.NeedFull(t, "explores many crash points")
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
 		if !c.twice && !exhaustive() {
 			return // another scenario covers this recovery

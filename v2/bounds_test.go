@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/rules"
@@ -24,6 +25,7 @@ import (
 // The reserve grows with the claims, so all of them can be acked after the disk
 // fills, even while another handle is open.
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
+	testrun.NeedFull(t, "writes large claims")
 	t.Parallel()
 	d, s := storetest.OnSmallDisk(t, 420)
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 420, Label: strings.Repeat("w", rules.MaxNameBytes)})

@@ -212,6 +212,7 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 // ResumeCreate finishes a Create that was killed at any operation, even if it is
 // killed itself and repeated.
 func TestResumeAfterEveryPrefix(t *testing.T) {
+	testrun.NeedFull(t, "makes many stores")
 	t.Parallel()
 	d := storetest.NewDisk()
 	ops := interruptCreate(d, holdfast.Create, faultfs.Plan{Mode: faultfs.StoppingBefore})

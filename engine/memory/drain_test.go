@@ -155,6 +155,7 @@ func (s misconfigured) swap(ctx context.Context, name string) (restore func()) {
 }
 
 func TestDrainDetectsFaults(t *testing.T) {
+	testrun.NeedFull(t, "tries many seeds")
 	for want, edit := range map[string]func(*queue.Settings){
 		"rate exceeded":        func(s *queue.Settings) { s.Rate.Count *= 9 },
 		"concurrency exceeded": func(s *queue.Settings) { s.Concurrency = 0 },

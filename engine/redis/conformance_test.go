@@ -58,6 +58,7 @@ func TestConformance(t *testing.T) {
 
 // Without functions, each call runs a script that link.go has made for it.
 func TestConformanceWithoutFunctions(t *testing.T) {
+	testrun.NeedFull(t, "repeats TestConformance")
 	server := startServer(t)
 	server.Must(t, "ACL", "SETUSER", "default", "-fcall")
 	conformance.RunSample(t, conformance.Sampled(4, engineOn(server)), 20)

@@ -78,6 +78,7 @@ func TestReplicatedHealth(t *testing.T) {
 
 // INFO on the primary shows these replicas as healthy.
 func TestReplicatedHealthOfReplicaThatBlocksChanges(t *testing.T) {
+	testrun.NeedFull(t, "starts several servers")
 	t.Parallel()
 	for name, c := range map[string]struct{ fault, remedy []string }{
 		"no append-only file": {[]string{"CONFIG", "SET", "appendonly", "no"}, []string{"CONFIG", "SET", "appendonly", "yes"}},
@@ -203,6 +204,7 @@ func TestHealthOfServerSettings(t *testing.T) {
 
 // Other calls of the fixture would retry for two minutes.
 func TestHealthOfUnusableServer(t *testing.T) {
+	testrun.NeedFull(t, "waits for several servers to time out")
 	t.Parallel()
 	for name, c := range map[string]struct {
 		mention string

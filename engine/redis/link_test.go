@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"example.com/holdfast/engine/redis/internal/conn"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // Lua's limits on local names apply to each linked script in its own way.
 func TestLinkedScriptsCompile(t *testing.T) {
+	testrun.NeedFull(t, "compiles a script for every call")
 	f := newFixture(t, startServer(t))
 	parts := chunks()
 	var entries []string

@@ -69,6 +69,7 @@ func TestFullDisk(t *testing.T) {
 // A reader makes the log fill the disk. The database file must still be able to
 // take the pages that only the log has, or nothing could ever be committed again.
 func TestLongReaderFillsTheDisk(t *testing.T) {
+	testrun.NeedFull(t, "fills a filesystem")
 	mount.Need(t)
 	if !mount.Isolate(t) {
 		return

@@ -27,6 +27,7 @@ func TestMain(m *testing.M) { os.Exit(testrun.CheckLeaks(m)) }
 const bigSquare = `"81129638414606699710187514626049"` // of 2^53 + 1
 
 func TestDemo(t *testing.T) {
+	testrun.NeedFull(t, "repeats TestPython with the demo script")
 	exampletest.Need(t, "python3")
 	exampletest.InstallCommand(t)
 	if out := exampletest.Run(t, "./demo.sh"); !strings.Contains(out, bigSquare) {

@@ -61,6 +61,7 @@ func statusOf(t *testing.T, store queue.Store) queue.QueueStatus {
 }
 
 func TestAnyFileName(t *testing.T) {
+	testrun.NeedFull(t, "starts many processes")
 	s := newServer(noFault)
 	setUp(t, s)
 	names := []string{"-", "--help", ` "a" 'b' $(c) \n*`, "[1-3]{a,b}?#%41%", "фото 1.jpg"}
@@ -76,6 +77,7 @@ func TestAnyFileName(t *testing.T) {
 }
 
 func TestOnlyPermanentErrorsFail(t *testing.T) {
+	testrun.NeedFull(t, "starts many processes")
 	s := newServer(func(r *http.Request, nth int) int {
 		if status, err := strconv.Atoi(path.Base(r.URL.Path)); err == nil && nth == 1 {
 			return status
@@ -225,6 +227,7 @@ func TestKillRepeatsOnlyTheInterruptedChunk(t *testing.T) {
 }
 
 func TestDemo(t *testing.T) {
+	testrun.NeedFull(t, "builds the receiver")
 	exampletest.Need(t, "curl", "go")
 	exampletest.InstallCommand(t)
 	if out := exampletest.Run(t, "./demo.sh"); strings.Count(out, "HTTP 400") != 1 {

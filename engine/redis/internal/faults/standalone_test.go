@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
 )
@@ -30,6 +31,7 @@ func restricted(server interface{ URL(string) string }) string {
 }
 
 func TestKillWithTLSAndACL(t *testing.T) {
+	testrun.NeedFull(t, "restarts a server under load")
 	t.Parallel()
 	s := redistest.Start(t, secure(t))
 	l := startLoad(t, restricted(s))
@@ -104,6 +106,7 @@ func TestMaxMemory(t *testing.T) {
 }
 
 func TestSnapshotsAloneLoseMessages(t *testing.T) {
+	testrun.NeedFull(t, "restarts a server under load")
 	t.Parallel()
 	s := redistest.Start(t, redistest.Options{Config: []string{"appendonly no"}})
 	l := startLoad(t, s.URL("jobs")+"&accept_data_loss=true")

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -22,6 +23,7 @@ import (
 // After a crash or an error the store lacks its lock file, needs recovery or has
 // been recovered. It has all its messages.
 func TestCrashRecreateLock(t *testing.T) {
+	testrun.NeedFull(t, "explores many crash points")
 	t.Parallel()
 	intact := scenario.Scenario{Setup: storetest.WithClaims}.Exploration(t)
 	sc := explore.Scenario{

@@ -191,6 +191,7 @@ func TestCrashRestore(t *testing.T) {
 
 // TestFaultRestore injects an I/O error at each operation, including reads.
 func TestFaultRestore(t *testing.T) {
+	testrun.NeedFull(t, "injects many faults")
 	t.Parallel()
 	s := restoreScenario(restoredAs(t, setupBackup, restoreOnDisk), fromBackup)
 	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO}}))

@@ -62,7 +62,7 @@ func TestFailuresAndTheReserve(t *testing.T) {
 	storetest.SkipUnderRace(t)
 	plain, escaped := strings.Repeat("c", 1024), strings.Repeat("\x1b", 1024)
 	for _, cause := range storetest.SampleOf([]string{escaped, plain}) {
-		for _, before := range []int{0, 150} {
+		for _, before := range storetest.SampleOf([]int{0, 150}) {
 			t.Run(fmt.Sprintf("%.1q after %d", cause, before), func(t *testing.T) {
 				d, s := storetest.OnSmallDisk(t, 250)
 				held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 250})

@@ -144,6 +144,7 @@ func sparseEntries(s *holdfast.Store) (string, error) {
 }
 
 func TestCrashWhileRepackingAndCompacting(t *testing.T) {
+	testrun.NeedFull(t, "explores many crash points")
 	t.Parallel()
 	storetest.SkipUnderRace(t)
 	ctx := context.Background()
