@@ -50,8 +50,8 @@ serverTest("a handler that ignores its timeout keeps its slot and loses its leas
   await f.client.enqueue("q", { payload: 1 });
   const finish = gate();
   const stop = f.work(() => finish.opened, { timeoutMs: 1, graceMs: 1, leaseMs: 300, drainMs: 3_600_000 });
-  await f.until(async () => (await f.status()).counters.reaped === 1);
-  assert.deepEqual([f.codes(), (await f.status()).ready], [["stuck"], 1]);
+  await f.until(() => f.codes().includes("reaped"));
+  assert.deepEqual([f.codes(), (await f.status()).ready], [["stuck", "reaped"], 1]);
   await assert.rejects(stop(), { code: "abandoned" });
 });
 

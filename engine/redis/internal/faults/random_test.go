@@ -29,7 +29,10 @@ func TestDifferentialWithoutFunctions(t *testing.T) {
 	enginetest.DifferentialSample(t, twoHandlesOn(server))
 }
 
-func TestExtremeArguments(t *testing.T) { enginetest.ExtremeArguments(t, twoHandles(t)) }
+func TestExtremeArguments(t *testing.T) {
+	testrun.NeedFull(t, "repeats the memory engine's test")
+	enginetest.ExtremeArguments(t, twoHandles(t))
+}
 
 func twoHandles(t *testing.T) enginetest.Open {
 	return twoHandlesOn(redistest.Start(t, redistest.Options{}))
