@@ -19,20 +19,24 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Live workers cannot renew while the store is slow or unavailable. So after a
-// call that took more than a third of a lease, and after an outage, the server
-// ends no lease by its deadline for one lease length. Package worker has the
-// same rule.
+// Live workers cannot renew while the store is slow or unavailable, or while this
+// process is stopped. So after a call or a stop that took more than a third of a
+// lease, and after an outage, the server ends no lease by its deadline for one
+// lease length. Package worker has the same rule.
 
 const (
 	maxPostponed = 10_000      // sets of queues whose postponements are counted
 	minReapLease = time.Second // with a shorter lease, every call would count as slow
+	awakeEvery   = time.Second // how often the server notes that it is running
 )
 
 // A stall is a time during which workers may have been unable to renew.
-type stall struct{ began, ended time.Time }
+type stall struct {
+	began, ended time.Time
+	length       time.Duration
+}
 
-func (s stall) length() time.Duration { return s.ended.Sub(s.began) }
+func stallBetween(began, ended time.Time) stall { return stall{began, ended, ended.Sub(began)} }
 
 // A queueSet is the hash of the names of queues that are reaped together.
 type queueSet = [sha256.Size]byte
@@ -52,6 +56,7 @@ type reapGuard struct {
 	slow      []stall   // each is shorter and later than the one before
 	outage    stall     // the latest
 	down      bool      // no call has succeeded since that began
+	awake     time.Time // when the process last ran; zero: nothing watches that
 	postponed *lru.Cache[queueSet, postponement]
 }
 
@@ -63,7 +68,7 @@ func (g *reapGuard) begin() (end func(error)) {
 	return func(err error) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		g.record(stall{g.running.Remove(call).(time.Time), time.Now()}, err)
+		g.record(stallBetween(g.running.Remove(call).(time.Time), time.Now()), err)
 	}
 }
 
@@ -77,14 +82,42 @@ func (g *reapGuard) record(call stall, err error) {
 	} else if err == nil {
 		g.down = false
 	}
-	if call.length() <= minReapLease/3 {
+	g.addSlow(call)
+}
+
+func (g *reapGuard) addSlow(s stall) {
+	if s.length <= minReapLease/3 {
 		return
 	}
 	// A stall matters only to leases of less than three times its length.
 	g.slow = slices.DeleteFunc(g.slow, func(old stall) bool {
-		return old.length() <= call.length() || call.ended.Sub(old.ended) >= 3*old.length()
+		return old.length <= s.length || s.ended.Sub(old.ended) >= 3*old.length
 	})
-	g.slow = append(g.slow, call)
+	g.slow = append(g.slow, s)
+}
+
+// watchForStops notices when the process was stopped or the machine suspended,
+// which no call shows if none was in progress. It returns when ctx ends.
+func (g *reapGuard) watchForStops(ctx context.Context) {
+	for ctx.Err() == nil {
+		g.mu.Lock()
+		g.noteAwake(time.Now())
+		g.mu.Unlock()
+		select {
+		case <-time.After(awakeEvery):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// noteAwake records a stall if the previous call was longer ago than awakeEvery.
+// It also asks the wall clock, because the monotonic one stops during a suspend.
+func (g *reapGuard) noteAwake(now time.Time) {
+	if !g.awake.IsZero() {
+		elapsed := max(now.Sub(g.awake), now.Round(0).Sub(g.awake))
+		g.addSlow(stall{g.awake, now, elapsed - awakeEvery})
+	}
+	g.awake = now
 }
 
 // startBy returns ReapOptions.StartBy for a reap of the queues named by key.
@@ -92,13 +125,16 @@ func (g *reapGuard) startBy(key queueSet, lease time.Duration) time.Time {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
-	waiting := stall{now, now}
+	if !g.awake.IsZero() {
+		g.noteAwake(now) // after a stop, a request may run before watchForStops does
+	}
+	waiting := stallBetween(now, now)
 	if oldest := g.running.Front(); oldest != nil {
-		waiting.began = oldest.Value.(time.Time)
+		waiting = stallBetween(oldest.Value.(time.Time), now)
 	}
 	latest := g.outage
 	for _, s := range append(slices.Clip(g.slow), waiting) {
-		if s.length() > lease/3 && s.ended.After(latest.ended) {
+		if s.length > lease/3 && s.ended.After(latest.ended) {
 			latest = s
 		}
 	}

@@ -79,6 +79,15 @@ func TestStallPostponesReaping(t *testing.T) {
 			defer time.Sleep(time.Second)
 			return reaps()
 		},
+		"the process was stopped": func(s *fixture, _ *stallingStore, reaps func() bool) bool {
+			s.Start()
+			s.t.Cleanup(s.Close)
+			synctest.Wait()
+			s.guard.mu.Lock()
+			s.guard.awake = s.guard.awake.Add(-time.Minute)
+			s.guard.mu.Unlock()
+			return reaps()
+		},
 		"an outage": func(s *fixture, store *stallingStore, _ func() bool) bool {
 			store.pauseErr = queue.ErrUnavailable
 			s.post("/v1/pause", pause)

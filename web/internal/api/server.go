@@ -84,8 +84,11 @@ func New(store queue.Store, c Config) *Server {
 	return s
 }
 
-// Start begins to sample the history.
-func (s *Server) Start() { s.sampler.Go(s.recordHistory) }
+// Start begins to sample the history, and to watch for stops of the process.
+func (s *Server) Start() {
+	s.sampler.Go(s.recordHistory)
+	s.sampler.Go(func() { s.guard.watchForStops(s.ending) })
+}
 
 // Close stops the sampling and ends all waits, including future ones.
 func (s *Server) Close() {
