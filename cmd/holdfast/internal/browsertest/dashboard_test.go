@@ -35,6 +35,7 @@ func TestDashboard(t *testing.T) {
 		"confirmation":    testBulkConfirmation,
 		"message actions": testMessageActions,
 		"queue actions":   testQueueActions,
+		"incomplete":      testIncompleteChange,
 		"flow":            testFlow,
 		"history":         testHistory,
 		"groups":          testGroups,

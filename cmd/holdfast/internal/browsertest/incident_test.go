@@ -138,3 +138,25 @@ func testBulkConfirmation(p *page) {
 	p.see("main .empty")
 	p.wantFailed("jobs", 1)
 }
+
+// An incompleteStore fails the step that follows a change of settings.
+type incompleteStore struct{ queue.Store }
+
+func (s incompleteStore) Configure(ctx context.Context, name string, o queue.ConfigureOptions) error {
+	check(s.Store.Configure(ctx, name, o))
+	return &queue.IncompleteError{Step: "applying the limits", Err: queue.ErrFull}
+}
+
+// A change that was committed is shown with its error, and cannot be "cancelled".
+func testIncompleteChange(p *page) {
+	enqueue(p.store, "jobs", "job", 1, 0)
+	failing := must(web.New(incompleteStore{p.store}, web.Options{Authorize: func(*http.Request) web.Access { return web.ReadWrite }}))
+	defer failing.Close()
+	p.intercept("/v1/configure", failing.ServeHTTP)
+	p.visit("limits")
+	p.click("td button", "Edit")
+	p.fill("[name=concurrency]", "7")
+	p.click("dialog [type=submit]", "Save")
+	p.see("dialog [data-code=incomplete]", "was committed", "applying the limits")
+	p.wait(`$$("dialog button").map((e) => e.textContent.trim()).join() === "Close"`)
+}

@@ -5,6 +5,7 @@ import {
   ChangeButton,
   closeDialog,
   Dialog,
+  focusDismiss,
   notify,
   openDialog,
   Submit,
@@ -60,9 +61,6 @@ function Progress({ progress: { done, skipped, remaining, reasons } }) {
     ${reasons?.map(reason)}
   `;
 }
-
-/** Keeps the focus in the dialog when the submit button is about to go. */
-const focusDismiss = () => document.querySelector("dialog button").focus();
 
 function Bulk({ operation, filter, description, onDone }) {
   const [selection, setSelection] = useState();

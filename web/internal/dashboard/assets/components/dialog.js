@@ -76,26 +76,34 @@ export const Submit = ({ label, danger, busy }) => html`
   </button>
 `;
 
+/** Keeps the focus in the dialog when the submit button is about to go. */
+export const focusDismiss = () => document.querySelector("dialog button").focus();
+
 /** Asks before a change. run receives the form's fields and returns a success message. */
 export function Confirm({ title, text, label, danger, run, children }) {
   const [{ busy, error }, setState] = useState({});
   const closed = useClosed();
+  // The change was made and only a later step failed, so it must not be offered again.
+  const committed = error?.code === "incomplete";
   async function submit(fields) {
-    if (busy) return;
+    if (busy || committed) return;
     setState({ busy: true });
     try {
       notify(await run(fields));
       if (!closed.current) closeDialog();
     } catch (error) {
       if (closed.current) notify(error.message);
+      else if (error.code === "incomplete") focusDismiss();
       setState({ error });
     }
     refresh();
   }
-  const action = html`
-    <${Submit} label=${label} danger=${danger} busy=${busy} />
-  `;
-  const dismiss = busy || label.startsWith("Cancel") ? "Close" : "Cancel";
+  const action =
+    !committed &&
+    html`
+      <${Submit} label=${label} danger=${danger} busy=${busy} />
+    `;
+  const dismiss = busy || committed || label.startsWith("Cancel") ? "Close" : "Cancel";
   return html`
     <${Dialog} title=${title} dismiss=${dismiss} action=${action} onSubmit=${submit}>
       <p>${text}</p>
