@@ -27,7 +27,8 @@ const partialSuffix = ".holdfast-partial"
 // a complete backup. A crash may also leave path + ".holdfast-partial", which the
 // next backup to path removes. BackupFile returns queue.ErrExists if path exists
 // or another backup is writing it, and queue.ErrInvalid if it ends in a slash, is
-// inside the store, or names a file of its SQLite database, such as its journal.
+// inside the store, or names a file that SQLite may delete, such as the journal of
+// this or another database.
 func BackupFile(ctx context.Context, from queue.Store, path string, o Options) (BackupReport, error) {
 	if _, name := filepath.Split(path); name == "" {
 		return BackupReport{}, fmt.Errorf("%q has no file name: %w", path, queue.ErrInvalid)
@@ -41,7 +42,11 @@ func BackupFile(ctx context.Context, from queue.Store, path string, o Options) (
 		return BackupReport{}, err
 	}
 	database := src.DatabaseFile()
-	if err := cmp.Or(salvage.CheckOutside("path", path, database), salvage.CheckOutside("path", path+partialSuffix, database)); err != nil {
+	if err := cmp.Or(
+		salvage.CheckOutside("path", path, database),
+		salvage.CheckOutside("path", path+partialSuffix, database),
+		salvage.CheckNotBesideDatabase("path", path),
+	); err != nil {
 		return BackupReport{}, err
 	}
 	fsys := fsguard.OS()

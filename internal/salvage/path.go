@@ -16,12 +16,44 @@ const partialSuffix = ".partial"
 // which SQLite overwrites or deletes without asking.
 var DatabaseSuffixes = []string{"", "-wal", "-shm", "-journal"}
 
-// CheckLostPath is CheckOutside for each file that WriteLost writes.
+// CheckLostPath is CheckOutside for each file that WriteLost writes, and
+// CheckNotBesideDatabase.
 func CheckLostPath(field, path, store string) error {
 	if path == "" {
 		return nil
 	}
-	return cmp.Or(CheckOutside(field, path, store), CheckOutside(field, path+partialSuffix, store))
+	return cmp.Or(CheckOutside(field, path, store), CheckOutside(field, path+partialSuffix, store), CheckNotBesideDatabase(field, path))
+}
+
+// CheckNotBesideDatabase returns a *queue.FieldError if path is named like the
+// journal or log of an existing file. It does not look whether that file is a
+// database, because closing it would drop this process's locks on it.
+func CheckNotBesideDatabase(field, path string) error {
+	path, err := absolute(path)
+	if err != nil {
+		return err
+	}
+	path = resolve(path, new(maxLinks))
+	for _, suffix := range DatabaseSuffixes[1:] {
+		database, found := cutSuffixFold(path, suffix)
+		if !found {
+			continue
+		}
+		if info, err := os.Stat(database); err == nil && info.Mode().IsRegular() {
+			reason := "ends in " + suffix + ", so SQLite may delete it when it opens " + database + "; choose another name"
+			return &queue.FieldError{Field: field, Reason: reason, Err: queue.ErrInvalid}
+		}
+	}
+	return nil
+}
+
+// cutSuffixFold is strings.CutSuffix for filesystems that may ignore case.
+func cutSuffixFold(path, suffix string) (before string, found bool) {
+	end := len(path) - len(suffix)
+	if end < 0 || !strings.EqualFold(path[end:], suffix) {
+		return path, false
+	}
+	return path[:end], true
 }
 
 // CheckOutside returns a *queue.FieldError if path belongs to the directory or
@@ -102,14 +134,14 @@ func isFileOf(path, store string) bool {
 		suffixes = []string{""}
 	}
 	for _, suffix := range suffixes {
-		end := len(path) - len(suffix)
-		if end < 0 || !strings.EqualFold(path[end:], suffix) { // some filesystems ignore case
+		base, found := cutSuffixFold(path, suffix)
+		if !found {
 			continue
 		}
-		if path[:end] == store {
+		if base == store {
 			return true
 		}
-		if other, err := os.Stat(path[:end]); err == nil && missing == nil && os.SameFile(other, info) {
+		if other, err := os.Stat(base); err == nil && missing == nil && os.SameFile(other, info) {
 			return true
 		}
 	}

@@ -31,6 +31,10 @@ func (c *command) salvageWithTables(ctx context.Context, tables, lost string) (r
 	if c.to.Engine() != storeurl.SQLite {
 		return report, clierr.Usagef("--tables-from needs a database as the destination: --to sqlite:PATH")
 	}
+	if u, err := storeurl.Parse(tables); err == nil && u.Engine() == storeurl.SQLite {
+		path := strings.TrimPrefix(tables, "sqlite:")
+		return report, clierr.Usagef("give the database's file name, not a URL: --tables-from %s", display.ShellQuote(path))
+	}
 	final := c.to
 	c.Select(final)
 	if err := checkNoDatabase(final.Path()); err != nil {
