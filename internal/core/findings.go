@@ -185,7 +185,7 @@ func (j judge) leases(q QueueFacts) {
 		j.Add(queue.Finding{
 			Code: queue.FindingClock, Severity: severity, Queue: q.Name,
 			Detail: fmt.Sprintf("%s was leased while the clock was ahead, so its lease ends at least %s too late", q.LeaseAhead, seconds(-j.age(q.LeasedAt))),
-			Remedy: "if its worker is gone, reap it by its receipt, which this prints: holdfast show " + q.Name + " " + q.LeaseAhead,
+			Remedy: "if its worker is gone, reap it by its receipt, which this prints: holdfast show " + messageOperands(q.Name, q.LeaseAhead),
 		})
 	}
 }

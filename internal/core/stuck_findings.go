@@ -89,8 +89,8 @@ func (j judge) pause(name string, p PauseFacts) (o obstacle, found bool) {
 		o.remedy = "if that end is a mistake, resume it: " + resume
 	case p.Pauses.RenewedUntil != 0 && j.age(p.Pauses.RenewedUntil) < j.maxWait: // it may be between two pauses
 		o.detail = fmt.Sprintf("%s is paused again and again without an ack, which has held %s, first %s", subject, held, p.First)
-		o.remedy = fmt.Sprintf("correct what makes the handler pause, or cancel the message if it is the cause (holdfast cancel %s %s); then run: %s",
-			name, p.First, resume)
+		o.remedy = fmt.Sprintf("correct what makes the handler pause, or cancel the message if it is the cause (holdfast cancel %s); then run: %s",
+			messageOperands(name, p.First), resume)
 	default:
 		return o, false
 	}
@@ -127,11 +127,19 @@ func (j judge) holders(name string, list []HolderFacts) (obstacles []obstacle) {
 			since: h.AdvancedAt,
 			detail: fmt.Sprintf("%s has been processing without a new checkpoint or progress for %s, and holds up %s",
 				h.ID, seconds(j.age(h.AdvancedAt)), strings.Join(waiting, " and ")),
-			remedy: "see its attempt and receipt (holdfast show " + name + " " + h.ID + "); if it hangs, restart its worker " +
+			remedy: "see its attempt and receipt (holdfast show " + messageOperands(name, h.ID) + "); if it hangs, restart its worker " +
 				"with a timeout (--attempt-timeout, Options.Timeout), or fail it so that the others run (holdfast fail RECEIPT --error hangs); if it is only slow, have it report progress",
 		})
 	}
 	return obstacles
+}
+
+// messageOperands names a message in a command. An ID may look like a flag.
+func messageOperands(name, id string) string {
+	if strings.HasPrefix(id, "-") {
+		return "-- " + name + " " + id
+	}
+	return name + " " + id
 }
 
 var plainWord = regexp.MustCompile(`^[\w@%+:,./-]+$`)
