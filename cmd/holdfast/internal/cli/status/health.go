@@ -26,7 +26,7 @@ func HealthCommand(sess *session.Session) *cobra.Command {
 		Use:   "health [QUEUE...]",
 		Short: "Say what keeps messages from running",
 		Long: `Check the store and the given queues, or all queues, and print each finding with
-its remedy. The check writes nothing and answers even if a writer is stuck.
+its remedy. The check commits nothing and answers even if a writer is stuck.
 
   warning  work waits, which may be intended or end by itself
   problem  some work does not run until you act
