@@ -51,6 +51,7 @@ func TestOtherQueuesWorkBesideADamagedBlock(t *testing.T) {
 	if err != nil || len(health.Findings) != 0 {
 		t.Errorf("after the file was put back: %+v, %v", health.Findings, err)
 	}
+	mustDo(t, second(s.Load(ctx, "mail", id, queue.LoadOptions{})))
 }
 
 func TestRecreatedLockNeedsRecovery(t *testing.T) {

@@ -58,4 +58,5 @@ func TestHealthOfStoppedProcess(t *testing.T) {
 	writer.Kill(t)
 	wantOnly(queue.FindingNeedsRecovery)
 	mustDo(t, second(s.Recover(t.Context())))
+	mustEnqueue(t, s, "mail", small("after"))
 }

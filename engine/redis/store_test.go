@@ -462,6 +462,8 @@ func TestResolveRevealsAnOutage(t *testing.T) {
 	if code, status := wire.ErrorCode(err); code != "unavailable" || status != 503 {
 		t.Errorf("%v is %s with status %d, want unavailable with 503", err, code, status)
 	}
+	_, err = f.Store.Update(ctx, put("q", "a")) // a duplicate if the first had happened
+	f.is(err, nil)
 }
 
 func TestInterruptedRemovalResumes(t *testing.T) {

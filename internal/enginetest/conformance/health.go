@@ -19,6 +19,7 @@ var healthCases = []testCase{
 	{"a paused group beside a busy one", healthPausedGroup},
 	{"a pause that ends too late", healthLatePause},
 	{"a pause that every attempt renews", healthRenewedPause},
+	{"cancelling the message that renews a pause", healthCancelRenewer},
 	{"the first message of a key hangs", healthHungKey},
 	{"the slots of a group hang", healthHungSlots},
 	{"a hang behind many long jobs", healthHangAmongMany},

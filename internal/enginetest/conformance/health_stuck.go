@@ -130,6 +130,23 @@ func healthRenewedPause(s *fixture) {
 	}
 }
 
+func healthCancelRenewer(s *fixture) {
+	for _, name := range []string{"a", ""} {
+		s.put(mail, "first", group(name))
+		s.put(mail, "second", group(name))
+		pause := queue.PauseChange{Queue: mail, Options: queue.PauseOptions{Group: name, For: maxWait}}
+		for range 2 {
+			s.Advance(maxWait)
+			s.must(errOf(s.Store.Update(s.ctx, queue.ReleaseChange{Receipt: s.hold("first")}, pause)))
+		}
+		s.wantStuck(queue.FindingLongPause, "holdfast cancel mail first", "holdfast resume mail")
+		s.cancel(queue.Ref{Queue: mail, ID: "first"}, false)
+		s.must(s.Store.Resume(s.ctx, mail, queue.ResumeOptions{Group: name}))
+		s.wantFindings("")
+		s.ack(s.take(mail, "second").Receipt)
+	}
+}
+
 func healthHungKey(s *fixture) {
 	s.put(mail, "head", key("chat 1"))
 	s.put(mail, "alone", key("chat 2"))

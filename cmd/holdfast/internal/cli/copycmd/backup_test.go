@@ -104,6 +104,13 @@ func TestSkipDamaged(t *testing.T) {
 			t.Errorf("%s: %+v", args[0], got)
 		}
 	}
+	r.Must("restore", filepath.Join(dir, "backup"), "--store", filepath.Join(dir, "backed-up"))
+	for _, name := range []string{"backed-up", "restored", "copied"} {
+		made := &clitest.Runner{T: t, Dir: filepath.Join(dir, name)}
+		made.Must("enqueue", "chat", `"whole"`, "--id", "m")
+		made.Must("claim", "chat")
+		made.Must("verify")
+	}
 }
 
 // Creating a file store on a full disk returns the errno, not queue.ErrFull.
