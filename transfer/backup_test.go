@@ -199,16 +199,29 @@ func TestRestoreReadErrorIsNotABadBackup(t *testing.T) {
 }
 
 func TestRestoreChecksRecordsAgainstEachOther(t *testing.T) {
-	var b bytes.Buffer
-	w := must(newBackupWriter(&b, backupHeader{Store: "forged"}))
-	m := &core.Message{Generation: "g", Seq: 7, State: queue.Ready, Payload: &core.Payload{Data: one}}
-	check(w.Write(backupEntry{Record: core.Record{Key: "slot q a", Value: core.Slot{Pending: m}}}))
-	check(w.Write(backupEntry{Record: core.Record{Key: "queue q", Value: core.Queue{Next: 7}}}))
-	check(w.Close(backupEnd{}))
+	// forged returns a backup with these sequence numbers, of which 7 was never issued.
+	forged := func(seqs ...uint64) io.Reader {
+		var b bytes.Buffer
+		w := must(newBackupWriter(&b, backupHeader{Store: "forged"}))
+		for i, seq := range seqs {
+			id := string(rune('a' + i))
+			m := &core.Message{Generation: id, Seq: seq, State: queue.Ready, Payload: &core.Payload{Data: one}}
+			check(w.Write(backupEntry{Record: core.Record{Key: "slot q " + id, Value: core.Slot{Pending: m}}}))
+		}
+		q := core.Queue{Next: 7}
+		q.Counters.Enqueued = uint64(len(seqs))
+		check(w.Write(backupEntry{Record: core.Record{Key: "queue q", Value: q}}))
+		check(w.Close(backupEnd{}))
+		return &b
+	}
 	forEngines(t, func(t *testing.T, create func() store) {
 		to := create()
-		wantError(t, errOf(Restore(ctx, bytes.NewReader(b.Bytes()), to, Options{})), ErrBackup)
+		wantError(t, errOf(Restore(ctx, forged(7), to, Options{})), ErrBackup)
 		wantClosed(t, to)
+		if strings.HasSuffix(t.Name(), "/redis") { // only its indexes can hold a number twice
+			wantError(t, errOf(Restore(ctx, forged(3, 3), to, Options{})), ErrBackup)
+			wantClosed(t, to)
+		}
 		restoreInto(to, backupOf(fill(memory.New(nil)), Options{}), Options{})
 	})
 }

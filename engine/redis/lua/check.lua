@@ -206,11 +206,22 @@ local function checkEntry(key)
   end
 end
 
+-- These indexes are ordered by sequence number, which no two messages share.
+local bySequence = {ready = true, grouped = true, scheduled = true, blocked = true, processing = true}
+
+local function checkDistinct(previous, key)
+  if not bySequence[(splitKey(key))] then return end
+  check(string.match(previous, '^[^\t]*') ~= string.match(key, '^[^\t]*'), 'sequence number of another message in', key)
+end
+
 function calls.checkIndex(cursor)
   check(redis.call('ZCOUNT', INDEX, '0', '0') == tx.header.Entries, 'score other than 0 in', INDEX)
   local keys = redis.call('ZRANGEBYLEX', INDEX, '(' .. cursor, '+', 'LIMIT', '0', CHECK_STEP)
-  for _, key in ipairs(keys) do
-    if key ~= marker(tx.header.ID) then checkEntry(key) end
+  for i, key in ipairs(keys) do
+    if key ~= marker(tx.header.ID) then
+      checkEntry(key)
+      checkDistinct(keys[i - 1] or cursor, key)
+    end
   end
   return keys[CHECK_STEP] or ''
 end
