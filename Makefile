@@ -79,7 +79,7 @@ evidence-redis8: ## the same on Redis 8, with fewer random seeds
 evidence-system-redis: ## and on the system's Redis, without replicas
 	HOLDFAST_REDIS_SERVER=$$(.ci/redis system) $(EXHAUSTIVE) $(REDIS_TESTS) -skip 'LossAndDowntime|Replicated'
 
-evidence-failover: ## print the table of docs/guides/redis-maintenance.md
+evidence-failover: ## print the table of docs/reference/redis-maintenance.md
 	$(VALKEY) $(EXHAUSTIVE) $(GO) test -count=1 -v -timeout 1h -parallel 4 -run '^TestLossAndDowntime$$' ./engine/redis/internal/faults
 
 evidence-module: ## set a module path in a clone, then go get and go install it from a file-based proxy

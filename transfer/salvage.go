@@ -79,7 +79,7 @@ type SalvagedQueue struct {
 // becomes pending. One that may have been finished or replaced becomes a failed
 // message with Entry.Doubtful. Payloads without a record and damaged objects go to a
 // new file at the path lostAndFound, never into a queue. All queues start paused.
-// docs/guides/damage.md has the rules and the format of that file.
+// docs/reference/salvage.md has the rules and the format of that file.
 //
 // On nil the file and the store are durable, and the store is verified and open.
 // After an error or a crash the store stays closed, and Salvage may be called again

@@ -98,7 +98,7 @@ func checkReplaceable(path string, sum []byte) error {
 }
 
 // line returns l as a line of the lost-and-found file, which
-// docs/guides/damage.md describes.
+// docs/reference/salvage.md describes.
 func (l Lost) line() []byte {
 	fields := struct {
 		Kind   Kind   `json:"kind"`

@@ -22,7 +22,7 @@ type scrape map[string]string
 // documentedRules returns the rule file in the guide.
 func documentedRules(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/guides/observability.md")
+	page, err := os.ReadFile("../../../docs/guides/progress.md")
 	check(t, err)
 	m := regexp.MustCompile("(?s)```yaml\n(groups:.*?)```").FindSubmatch(page)
 	if m == nil {

@@ -12,7 +12,7 @@
 // sends reports on another. Each side sees the other's death as end of file.
 //
 // The package knows nothing about queues. It avoids os/exec, which makes system
-// calls that Android forbids. docs/guides/shell-workers.md lists the limits of each platform.
+// calls that Android forbids. docs/reference/shell-jobs.md lists the limits of each platform.
 //
 // [StartChild] runs the current program without a supervisor, for demo and
 // doctor, which suspend and kill their own workers.

@@ -59,7 +59,7 @@ func (m *migration) Remedy() string {
 		`MIGRATE the keys that "CLUSTER GETKEYSINSLOT %[1]d 1000" lists on %[3]s until none is left, `+
 		`then send "CLUSTER SETSLOT %[1]d NODE %[4]s" to %[5]s and to %[3]s; `+
 		`only if %[5]s is lost for good, send "CLUSTER FORGET %[4]s" to every other node, assign its slots again, `+
-		`and then run holdfast salvage (see docs/guides/redis-maintenance.md)`,
+		`and then run holdfast salvage (see docs/reference/redis-maintenance.md)`,
 		m.slot, m.owner.id, m.owner.addr, m.other.id, m.other.addr)
 }
 
@@ -112,7 +112,7 @@ func (c *Conn) explainMigration(ctx context.Context, s *session, reply error) er
 		if m, _ := c.findMigration(ctx, s); m != nil { // the reply alone proves a migration
 			return &splitError{m, reply}
 		}
-		return fmt.Errorf("the migration of the store's cluster slot is unfinished (%w); see docs/guides/redis-maintenance.md", reply)
+		return fmt.Errorf("the migration of the store's cluster slot is unfinished (%w); see docs/reference/redis-maintenance.md", reply)
 	case "CLUSTERDOWN":
 		// The node that has failed may be the target of a migration.
 		if m := c.announcedMigration(ctx, s); m != nil {

@@ -264,7 +264,7 @@ func TestReplicatedMigrationLosesItsTarget(t *testing.T) {
 	text := m.wantRefused(owner, target)
 
 	// If no node knows of the migration, the store looks absent. Redis 8.8 then
-	// hides the keys, as docs/guides/redis-maintenance.md warns.
+	// hides the keys, as docs/reference/redis-maintenance.md warns.
 	if len(m.keysOn(target)) > 0 {
 		m.setSlot(owner, "STABLE")
 		text = m.wantRefused(owner, target)

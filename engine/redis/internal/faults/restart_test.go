@@ -118,7 +118,7 @@ func byClusterFailover(t *testing.T, g *redistest.Group, old *redistest.Server) 
 	g.ClusterFailover(t, g.Others(old)[0])
 }
 
-// restartAll follows the rolling restart of docs/guides/redis-maintenance.md.
+// restartAll follows the rolling restart of docs/reference/redis-maintenance.md.
 func (l *load) restartAll(g *redistest.Group, handOver handover) {
 	restart := func(s *redistest.Server) {
 		s.Shutdown(l.t)

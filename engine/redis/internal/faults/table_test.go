@@ -167,7 +167,7 @@ func measure(t *testing.T, network *redistest.Network, s setting, inject func(*s
 	t.Logf("cell: %s, %.1f s", lost, x.longestPause().Seconds())
 }
 
-// TestLossAndDowntime prints the table of docs/guides/redis-maintenance.md.
+// TestLossAndDowntime prints the table of docs/reference/redis-maintenance.md.
 func TestLossAndDowntime(t *testing.T) {
 	if !testrun.Exhaustive() {
 		t.Skip("run by make evidence")

@@ -39,7 +39,7 @@ func (s Schema) NewSalvager(c Conn) (*Salvager, error) {
 		if text := err.Error(); strings.Contains(text, "unable to open database file") || strings.Contains(text, "readonly database") {
 			return nil, fmt.Errorf("SQLite needs to create files beside the database; copy it and any -wal file to a writable directory, and salvage the copy: %w", err)
 		}
-		return nil, fmt.Errorf(`the list of tables is unreadable; try ".recover" in the sqlite3 shell as docs/guides/damage.md describes, and salvage its result: %w`, err)
+		return nil, fmt.Errorf(`the list of tables is unreadable; try ".recover" in the sqlite3 shell as docs/reference/salvage.md describes, and salvage its result: %w`, err)
 	}
 	version, err := StoredVersion(c)
 	switch {

@@ -212,7 +212,9 @@ func TestAdviceOfTheDamageGuide(t *testing.T) {
 	if _, err := exec.LookPath("jq"); err != nil {
 		testrun.Skip(t, "needs jq")
 	}
-	guide, err := os.ReadFile("../../../../../docs/guides/damage.md")
+	guide, err := os.ReadFile("../../../../../docs/guides/operating.md")
+	check(t, err)
+	reference, err := os.ReadFile("../../../../../docs/reference/salvage.md")
 	check(t, err)
 	const inside = "jobs/.fs-safe-queue-v2/"
 	newStore := func(t *testing.T) *shell {
@@ -228,14 +230,14 @@ func TestAdviceOfTheDamageGuide(t *testing.T) {
 		s := newStore(t)
 		s.run(0, "printf X >> "+inside+"state.json")
 		salvage(s)
-		s.run(0, s.find(string(guide), "```sh\n(export HOLDFAST_STORE[^`]*)"))
+		s.run(0, s.find(string(reference), "```sh\n(export HOLDFAST_STORE[^`]*)"))
 		s.find(s.run(0, "holdfast resume mail; holdfast claim mail"), "kept")
 	})
 	t.Run("lost and found", func(t *testing.T) {
 		s := newStore(t)
 		s.run(0, "printf X > "+inside+"state.json")
 		salvage(s)
-		s.run(0, s.find(string(guide), "```sh\n(jq -c [^`]*)\n`")+" | holdfast enqueue mail --ndjson")
+		s.run(0, s.find(string(reference), "```sh\n(jq -c [^`]*)\n`")+" | holdfast enqueue mail --ndjson")
 		s.find(s.run(0, "holdfast claim mail"), "kept")
 	})
 	for name, c := range map[string]struct{ fault, reported, remedy string }{
