@@ -119,6 +119,10 @@ func (f fixture) fillStates() {
 	must(f.Cancel(ctx, f.start("attempts", queue.Message{ID: "cancelling"}).Ref()))
 	must(f.Load(ctx, "attempts", f.add("attempts", queue.Message{ID: "no-deadline"}).ID, queue.LoadOptions{Lease: queue.NoDeadline, WithoutHolder: true}))
 
+	check(f.Release(ctx, f.start("sleeps", queue.Message{ID: "asleep"}), queue.ReleaseOptions{Sleep: true, Delay: time.Hour}))
+	holder := f.start("forever", queue.Message{ID: "holder", Unique: "file", UniqueFor: queue.UniqueForever})
+	must(f.Fail(ctx, holder, queue.FailOptions{Error: "rejected"}))
+
 	bootID := f.clock.BootID
 	f.clock.BootID = ""
 	f.start("attempts", queue.Message{ID: "no-boot-clock"})

@@ -58,7 +58,7 @@ func TestStores(t *testing.T) {
 				wantText(t, contentOf(t, s), filepath.Join(dir, e.name+".want"))
 				running := must(s.List(t.Context(), "mail", queue.ListOptions{State: queue.Processing, ID: "running"})).Entries[0]
 				must(s.Extend(t.Context(), running.Receipt, time.Hour))
-				keepWorking(t, s, c)
+				keepWorking(t, dir, s, c)
 			})
 		}
 	}
@@ -92,7 +92,7 @@ func TestBackups(t *testing.T) {
 				restore(t, dir, s)
 				verify(t, s)
 				wantText(t, recordsOf(t, s, core.Portable), filepath.Join(dir, "backup.want"))
-				keepWorking(t, s, c)
+				keepWorking(t, dir, s, c)
 				wantWork(t, s, "damaged")
 			})
 		}

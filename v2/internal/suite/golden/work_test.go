@@ -4,6 +4,7 @@ package golden
 
 import (
 	"errors"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -11,8 +12,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// keepWorking runs what the fixture has left unfinished.
-func keepWorking(t *testing.T, s queue.Store, c *testClock) {
+// keepWorking runs what the fixture of the release in dir has left unfinished.
+func keepWorking(t *testing.T, dir string, s queue.Store, c *testClock) {
 	ctx := t.Context()
 	for name, key := range map[string]string{"mail": "live", "kept": "done"} {
 		if _, err := s.Enqueue(ctx, name, queue.Message{Unique: key, Payload: one}); !errors.Is(err, queue.ErrDuplicate) {
@@ -24,6 +25,7 @@ func keepWorking(t *testing.T, s queue.Store, c *testClock) {
 	}
 	wantWork(t, s, "paused")
 	wantWork(t, s, "resting")
+	wantWork(t, s, "sleeps")
 
 	c.advance(5 * time.Hour)
 	c.BootID = "7a2d3b45-1e2f-4d66-8b88-3e2c9f1fad22" // a reboot
@@ -50,6 +52,14 @@ func keepWorking(t *testing.T, s queue.Store, c *testClock) {
 	}
 	if got := work(t, s, "hourly"); len(got) == 0 {
 		t.Error("the schedule did not tick")
+	}
+	if filepath.Base(dir) != "0.1.0" {
+		wantWork(t, s, "sleeps", "asleep")
+		if _, err := s.Enqueue(ctx, "forever", queue.Message{Unique: "file", Payload: one}); !errors.Is(err, queue.ErrDuplicate) {
+			t.Errorf("the unique key of a failed message: got %v", err)
+		}
+		check(s.Reprocess(ctx, queue.Ref{Queue: "forever", ID: "holder"}))
+		wantWork(t, s, "forever", "holder")
 	}
 	c.set(must(s.ListPeriodic(ctx, "nightly"))[0].Next)
 	must(s.FirePeriodic(ctx))
