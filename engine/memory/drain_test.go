@@ -3,6 +3,7 @@ package memory_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,6 +84,14 @@ func checkDrain(ctx context.Context, seed uint64, wrap func(queue.Store) queue.S
 		must(0, s.Purge(ctx, e.Ref()))
 	}
 	reap()
+	// Only a key with queue.UniqueForever is still held.
+	for name := range queues() {
+		for _, key := range enginetest.UniqueKeys {
+			if _, err := s.Update(ctx, queue.FreeUniqueChange{Queue: name, Unique: key}); !errors.Is(err, queue.ErrNotFound) {
+				must(0, err)
+			}
+		}
+	}
 	for _, key := range store.Keys() {
 		if key != "fence" && key != "created" && !strings.HasPrefix(key, "queue ") {
 			s.errorf("record %q is left", key)

@@ -247,7 +247,7 @@ func (p *program) id() string {
 
 func (p *program) key() string       { return pick(p, "", "", "", "k", "k", "k 1", "k0", "L", "é") }
 func (p *program) group() string     { return pick(p, "", "", "g", "g", "g 1", " ", "é") }
-func (p *program) unique() string    { return pick(p, "42:17", "a", "é \n") }
+func (p *program) unique() string    { return pick(p, UniqueKeys...) }
 func (p *program) text() string      { return pick(p, "", "007", `"é" 100%`) }
 func (p *program) queue() string     { return pick(p, queues[0], queues[0], queues[1]) }
 func (p *program) namespace() string { return pick(p, "", "", namespaces[1]) }

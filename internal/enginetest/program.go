@@ -52,6 +52,9 @@ func newProgram(ctx context.Context, seed uint64) *program {
 	}
 }
 
+// UniqueKeys are the unique keys that [Play] may leave held for ever.
+var UniqueKeys = []string{"42:17", "a", "é \n"}
+
 // Play makes the random calls of [Differential] on a memory store that reads
 // clock, which it moves only forward. After each step it passes a description of
 // the call to check.
