@@ -9,8 +9,10 @@
 //	go -C bench run . -list
 //
 // One message is an enqueue, a claim and an ack of 512 bytes of JSON. The run
-// fails if a peer loses, alters or duplicates a message. The workloads v1 and
-// v1-tmpfs compare the mechanisms of the v1 store with each other.
+// fails if a peer loses, alters or duplicates a message. The workload service
+// adds a kind, a new unique key, one of 50 groups and 24 hours of retention, and
+// also fails if these took no effect. The workloads v1 and v1-tmpfs compare the
+// mechanisms of the v1 store with each other.
 // HOLDFAST_REDIS_SERVER overrides the valkey-server or redis-server in PATH.
 package main
 

@@ -28,15 +28,15 @@ func TestRun(t *testing.T) {
 	var stdout, log bytes.Buffer
 	err := run(t.Context(), []string{
 		"-dir", dir, "-publish", dir, "-reps", "1", "-messages", "2", "-limit", "1ms",
-		"-only", "one,combined,worker,latency,four,1k,cpu,v1", "-peers", "holdfast,control,single,bolt,floor-rename",
+		"-only", "one,combined,worker,service,latency,four,1k,cpu,v1", "-peers", "holdfast,control,single,bolt,floor-rename",
 	}, &stdout, &log)
 	if err != nil {
 		t.Fatal(err, log.String())
 	}
 	page := stdout.String()
 	for _, want := range []string{
-		"| `off` (A/A control) | 4 | ", "| `require` | ", "| bbolt | one process only |", "| Holdfast file | 1 | 2 | ", "| Holdfast file, one process | ",
-		"| Holdfast file | default | ", "| 1,000 | ", "- **bbolt**: ",
+		"| `off` (A/A control) | 4 | ", "| `require` | ", "| bbolt | one process only |", "| Holdfast file | bare | 1 | 2 | ", "| Holdfast file, one process | ",
+		"| Holdfast file | service | 64 | 16 | ", "| Holdfast file | default | ", "| 1,000 | ", "- **bbolt**: ",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("%q is missing", want)

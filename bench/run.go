@@ -216,10 +216,14 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (result page.Resul
 		return result, err
 	}
 	for i, f := range fixtures {
-		if w.EndToEnd && w.Workers > 1 {
+		if w.EndToEnd && w.Workers > 1 && w.Features == load.Bare {
 			rows[i].ServerMemory, err = f.ServerMemory(ctx, rows[i].Samples[0].Messages)
 		}
-		if err = errors.Join(err, f.Check(ctx)); err != nil {
+		// The label lets pprof leave the checks out of a profile.
+		pprof.Do(ctx, pprof.Labels("phase", "check"), func(ctx context.Context) {
+			err = errors.Join(err, f.Check(ctx))
+		})
+		if err != nil {
 			return result, fmt.Errorf("%s: %w", rows[i].Peer.Key, err)
 		}
 	}

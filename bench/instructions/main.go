@@ -3,6 +3,8 @@
 // Command instructions counts the instructions that a Redis server executes for
 // one message at concurrency 1. Unlike time, the count hardly depends on what
 // else the machine does. It needs valgrind. docs/reference/redis.md has results.
+//
+//	go -C bench run ./instructions -features service calls worker
 package main
 
 import (
@@ -15,22 +17,22 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 
 	"example.com/holdfast/bench/load"
 	"example.com/holdfast/bench/peer"
 )
 
-// warmUp is the number of messages before counting starts.
-const warmUp = 30
+// warmUp is the number of messages before counting starts. It uses each group.
+const warmUp = load.Groups
 
-// A workload sends n messages through q.
-type workload func(ctx context.Context, q peer.Queue, n int) error
+// A workload sends the messages through q.
+type workload func(ctx context.Context, q peer.Queue, messages []peer.Message) error
 
 type trial struct {
 	peer     peer.Peer
 	run      workload
 	settings []string // further arguments of the server
+	features load.Features
 }
 
 var trials = map[string]trial{
@@ -40,9 +42,12 @@ var trials = map[string]trial{
 	"asynq":  {peer: peer.Asynq(), run: worker},
 }
 
+var featureSets = map[string]load.Features{"bare": load.Bare, "retention": load.Retention, "service": load.Service}
+
 func main() {
 	messages := flag.Int("messages", 300, "messages to count")
 	keep := flag.String("profile", "", "keep the last profile in this `file`, for callgrind_annotate")
+	set := flag.String("features", "bare", "what the messages use: bare, retention or service")
 	flag.Parse() // the arguments select trials
 	names := flag.Args()
 	if len(names) == 0 {
@@ -51,12 +56,17 @@ func main() {
 	if *messages <= 0 {
 		log.Fatal("-messages must be positive")
 	}
+	features, ok := featureSets[*set]
+	if !ok {
+		log.Fatalf("unknown features %q; use bare, retention or service", *set)
+	}
 	fmt.Println(peer.RedisVersion())
 	for _, name := range names {
 		t, ok := trials[name]
 		if !ok {
 			log.Fatalf("unknown trial %q; use calls, eval, worker or asynq", name)
 		}
+		t.features = features
 		total, err := t.count(*messages, *keep)
 		if err != nil {
 			log.Fatal(err)
@@ -113,7 +123,7 @@ func (t trial) serve(ctx context.Context, dir string, n int) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, q.Close()) }()
-	for _, messages := range []int{warmUp, n} {
+	for _, messages := range [][]peer.Message{t.features.Messages(0, warmUp), t.features.Messages(warmUp, n)} {
 		if err := t.run(ctx, q, messages); err != nil {
 			return err
 		}
@@ -121,16 +131,14 @@ func (t trial) serve(ctx context.Context, dir string, n int) (err error) {
 			return err
 		}
 	}
-	return nil
+	return t.features.Check(ctx, t.peer, q.(peer.Worker), warmUp+n)
 }
 
-var payload = []byte(`"` + strings.Repeat("x", load.PayloadBytes-2) + `"`)
-
 // calls enqueues, claims and acks each message with three calls.
-func calls(ctx context.Context, q peer.Queue, n int) error {
+func calls(ctx context.Context, q peer.Queue, messages []peer.Message) error {
 	c := q.(peer.Claimer)
-	for range n {
-		if err := c.Enqueue(ctx, payload); err != nil {
+	for _, m := range messages {
+		if _, err := q.(peer.Worker).Send(ctx, m); err != nil {
 			return err
 		}
 		claims, err := c.Claim(ctx, 1)
@@ -148,11 +156,8 @@ func calls(ctx context.Context, q peer.Queue, n int) error {
 }
 
 // worker has one producer send the messages to the library's own worker.
-func worker(ctx context.Context, q peer.Queue, n int) error {
-	t := peer.Trial{Concurrency: 1, Measure: func(f func() error) error { return f() }}
-	for range n {
-		t.Payloads = append(t.Payloads, payload)
-	}
+func worker(ctx context.Context, q peer.Queue, messages []peer.Message) error {
+	t := peer.Trial{Messages: messages, Concurrency: 1, Measure: func(f func() error) error { return f() }}
 	_, err := q.(peer.Worker).Work(ctx, t)
 	return err
 }

@@ -84,9 +84,17 @@ func (f *fake) Unacked(context.Context) (int, error) {
 
 func (f *fake) Close() error { return nil }
 
+func (f *fake) Send(ctx context.Context, m peer.Message) (bool, error) {
+	return true, f.Enqueue(ctx, m.Payload)
+}
+
+func (f *fake) Retained(context.Context) ([]peer.Message, error) { return nil, nil }
+
 func (f *fake) Work(ctx context.Context, t peer.Trial) (delivered [][]byte, err error) {
 	err = t.Measure(func() error {
-		f.Enqueue(ctx, t.Payloads...)
+		for _, m := range t.Messages {
+			f.Send(ctx, m)
+		}
 		claims, _ := f.Claim(ctx, len(f.pending))
 		for _, c := range claims {
 			delivered = append(delivered, c.Payload)

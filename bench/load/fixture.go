@@ -24,6 +24,7 @@ type Fixture struct {
 	q        peer.Queue
 	ledger   *Ledger
 	children uint64 // child processes started so far
+	worked   int    // messages sent end to end so far
 
 	sleep func(time.Duration) // paces arrivals; tests replace it
 }
@@ -140,8 +141,13 @@ const deliveryTimeout = 2 * time.Minute
 func (f *Fixture) endToEnd(ctx context.Context, m measure.Meter, n int) (sample measure.Sample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
+	messages := make([]peer.Message, n)
+	for i := range messages {
+		messages[i] = f.w.Features.message(f.worked, f.ledger.Next())
+		f.worked++
+	}
 	delivered, err := f.q.(peer.Worker).Work(ctx, peer.Trial{
-		Payloads: f.newPayloads(n), Concurrency: f.w.workers(),
+		Messages: messages, Concurrency: f.w.workers(),
 		Measure: func(run func() error) (err error) {
 			if err := m.Start(); err != nil {
 				return err
@@ -224,7 +230,8 @@ func (f *Fixture) ServerMemory(ctx context.Context, n int) (float64, error) {
 	return float64(after-before) / float64(n), err
 }
 
-// Check returns an error if the peer has lost or duplicated a message.
+// Check returns an error if the peer has lost or duplicated a message, or if
+// the workload's features did not take effect.
 func (f *Fixture) Check(ctx context.Context) (err error) {
 	if f.q == nil {
 		f.q, err = f.p.Open(ctx, f.dir)
@@ -235,6 +242,9 @@ func (f *Fixture) Check(ctx context.Context) (err error) {
 	left, err := f.q.Unacked(ctx)
 	if err == nil {
 		err = f.ledger.Check(left)
+	}
+	if w, ok := f.q.(peer.Worker); ok && err == nil {
+		err = f.w.Features.Check(ctx, f.p, w, f.worked)
 	}
 	if v, ok := f.q.(peer.Verifier); ok && err == nil && f.w.Depth <= verifyDepth {
 		err = v.Verify(ctx)

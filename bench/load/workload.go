@@ -27,7 +27,8 @@ type Workload struct {
 	Rate      int  // arrivals per second; if set, the workload measures latency
 	Stretch   int  // multiplies the time limit; default 1
 
-	Peers []string // if set, the keys of the only peers to run
+	Features Features // of the messages; requires EndToEnd
+	Peers    []string // if set, the keys of the only peers to run
 }
 
 // All lists the workloads in the order of the tables.
@@ -41,6 +42,8 @@ func All() []Workload {
 		{Key: "combined-64", Title: "Ack and next claim in one call, 64 goroutines", Combined: true, Workers: 64},
 		{Key: "worker", Title: "End to end, concurrency 1", EndToEnd: true},
 		{Key: "worker-64", Title: "End to end, concurrency 64", EndToEnd: true, Workers: 64},
+		{Key: "retention", Title: "End to end with retention, concurrency 64", EndToEnd: true, Workers: 64, Features: Retention},
+		{Key: "service", Title: "End to end as a service, concurrency 64", EndToEnd: true, Workers: 64, Features: Service},
 		{Key: "latency", Title: "Enqueue to start", Rate: 100, Workers: 64, Stretch: 16},
 		{Key: "four", Title: "Four processes", Processes: 4},
 		{Key: "sixteen", Title: "16 processes", Processes: 16, Stretch: 4, Peers: []string{"holdfast-redis", "holdfast-replicated"}},
@@ -51,6 +54,10 @@ func All() []Workload {
 		{Key: "open", Title: "Opening and first claim, 100,000 pending", Depth: 100_000, Reopen: true},
 		{Key: "cpu", Title: "CPU time on tmpfs, one goroutine", Tmpfs: true},
 		{Key: "cpu-64", Title: "CPU time on tmpfs, 64 goroutines", Workers: 64, Tmpfs: true},
+		{
+			Key: "cpu-service", Title: "CPU time on tmpfs, end to end as a service, concurrency 64",
+			EndToEnd: true, Workers: 64, Features: Service, Tmpfs: true, Peers: []string{"holdfast", peer.Control, "holdfast-sqlite"},
+		},
 		{Key: "v1", Title: "v1 on disk", V1: true},
 		{Key: "v1-tmpfs", Title: "v1 on tmpfs", V1: true, Tmpfs: true},
 	}

@@ -3,18 +3,20 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
+	"example.com/holdfast/bench/load"
 	"example.com/holdfast/bench/measure"
 )
 
 // endToEnd prints the costs of a message that passes through a worker.
 func (r Report) endToEnd(w io.Writer) {
-	t := table{head: []string{"", "concurrency", "messages per trial", "messages/s", "µs of CPU per message", "µs of that on the server", "disk flushes per message"}}
+	t := table{head: []string{"", "features", "concurrency", "messages per trial", "messages/s", "µs of CPU per message", "µs of that on the server", "disk flushes per message"}}
 	for _, result := range r.Results {
 		for _, row := range result.Rows {
-			if !result.Workload.EndToEnd || row.Skip != "" {
+			if !result.Workload.EndToEnd || result.Workload.Tmpfs || row.Skip != "" {
 				continue
 			}
 			server := none
@@ -25,7 +27,8 @@ func (r Report) endToEnd(w io.Writer) {
 			if r.Device {
 				flushes = figure(row.median(flushesPerMessage))
 			}
-			t.add(row.Peer.Name, fmt.Sprint(max(result.Workload.Workers, 1)), thousands(fmt.Sprint(row.Samples[0].Messages)),
+			features := cmp.Or(string(result.Workload.Features), "bare")
+			t.add(row.Peer.Name, features, fmt.Sprint(max(result.Workload.Workers, 1)), thousands(fmt.Sprint(row.Samples[0].Messages)),
 				figure(row.median(measure.Sample.Rate)), figure(row.median(cpuPerMessage)), server, flushes)
 		}
 	}
@@ -39,6 +42,30 @@ the server's part is the primary's. The other queues are tuned as in the latency
 
 `)
 		t.write(w)
+		r.features(w)
+	}
+}
+
+// features describes the messages, and what each peer offers for them.
+func (r Report) features(w io.Writer) {
+	fmt.Fprintf(w, `A bare message has only a payload. With retention, it is kept for 24 hours after its ack, so the
+store grows from trial to trial. A service message also has a kind, a new unique key and one of %d
+groups, which take turns. Afterwards the benchmark counts the retained messages by kind and group,
+and checks that a sample of the keys is still refused.
+
+`, load.Groups)
+	var list string
+	for _, row := range r.result("service").Rows {
+		if row.Skip == "" && row.Peer.Service != "" {
+			list += fmt.Sprintf("- **%s**: %s\n", row.Peer.Name, row.Peer.Service)
+		}
+	}
+	if list != "" {
+		fmt.Fprintf(w, `The other queues use their nearest free features. None has groups, so they do less work than
+Holdfast. A queue for each group would be the substitute, but would add polling or workers.
+
+%s
+`, list)
 	}
 }
 

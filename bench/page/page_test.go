@@ -108,7 +108,7 @@ func TestWrite(t *testing.T) {
 		"the machine":       "0001-01-01: a machine.",
 		"target met":        "| floor | 0.90 (0.90–0.90) | 0.7 | met |",
 		"target missed":     "| other | 2.00 (2.00–2.00) | 10 | **missed** |",
-		"end to end":        "| own | 1 | 100 | 500 | 200 | 100 | 3.00 |",
+		"end to end":        "| own | bare | 1 | 100 | 500 | 200 | 100 | 3.00 |",
 		"skipped":           "| gone | not here | – | – |",
 		"rates, and ratios": "| other | 250 | 125–500 | 2.00 (2.00–2.00) |",
 		"times, and ratios": "| other | 400 | 200–800 | 2.00 (2.00–2.00) |",

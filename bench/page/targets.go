@@ -26,10 +26,13 @@ var targets = []struct {
 	{"holdfast-sqlite", "64", "goqite", 5},
 	{"holdfast-sqlite", "worker", "river", 1},
 	{"holdfast-sqlite", "worker-64", "river", 1},
+	{"holdfast-sqlite", "service", "river", 1},
 	{"holdfast-redis", "worker", "asynq", 1},
 	{"holdfast-redis", "worker", "bullmq", 1},
 	{"holdfast-redis", "worker-64", "asynq", 1},
 	{"holdfast-redis", "worker-64", "bullmq", 1},
+	{"holdfast-redis", "service", "asynq", 1},
+	{"holdfast-redis", "service", "bullmq", 1},
 }
 
 // targets prints each measured target and whether the median ratio meets it.

@@ -16,7 +16,10 @@ func Asynq() Peer {
 	return Peer{
 		Key: "asynq", Name: "asynq (Redis)",
 		Config: version("github.com/hibiken/asynq") + " over loopback TCP with a connection per goroutine, " +
-			"`TaskCheckInterval` 1 ms and no retention. Its worker claims one task at a time at any concurrency.",
+			"`TaskCheckInterval` 1 ms and retention only where the workload has it. Its worker claims one task at a time at any concurrency.",
+		Service: "`Retention`, a task type, and the key as `TaskID`, because `Unique` frees its lock at completion. " +
+			"It has no fair shares within a queue; its groups combine tasks instead.",
+		NoGroups:  true,
 		Tuned:     "polls every 1 ms",
 		Open:      func(ctx context.Context, dir string) (Queue, error) { return openAsynq(ctx, dir, pollInterval) },
 		HasWorker: true, HasListener: true, Only: workerOnly, Missing: redisMissing(),
@@ -59,6 +62,35 @@ func (q *asynqQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
 	return parallel(64, payloads, enqueue) // asynq has no batch call
 }
 
+func (q *asynqQueue) Send(ctx context.Context, m Message) (bool, error) {
+	var options []asynq.Option
+	if m.Retention > 0 {
+		options = append(options, asynq.Retention(m.Retention))
+	}
+	if m.Unique != "" {
+		options = append(options, asynq.TaskID(m.Unique))
+	}
+	_, err := q.client.EnqueueContext(ctx, asynq.NewTask(Kind, m.Payload), options...)
+	if errors.Is(err, asynq.ErrTaskIDConflict) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (q *asynqQueue) Retained(context.Context) ([]Message, error) {
+	inspector := asynq.NewInspectorFromRedisClient(q.pool)
+	var list []Message
+	for page := 1; ; page++ {
+		tasks, err := inspector.ListCompletedTasks("default", asynq.Page(page), asynq.PageSize(1000))
+		if err != nil || len(tasks) == 0 {
+			return list, err
+		}
+		for _, task := range tasks {
+			list = append(list, Message{Kind: task.Type})
+		}
+	}
+}
+
 func (q *asynqQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
 	in := newInbox(t)
 	stop, err := q.Listen(ctx, t.Concurrency, in.add)
@@ -96,7 +128,7 @@ func (q *asynqQueue) Unacked(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return info.Size, nil
+	return info.Size - info.Completed, nil
 }
 
 func (q *asynqQueue) Close() error { return errors.Join(q.pool.Close(), q.redisServer.Close()) }

@@ -18,15 +18,17 @@ var bullScript string
 func BullMQ(pkg string) Peer {
 	p := Peer{
 		Key: "bullmq", Name: "BullMQ (Redis)", HasWorker: true, HasListener: true, Only: workerOnly, Missing: redisMissing(),
-		Tuned: "keeps no completed jobs or events",
-		Open:  func(ctx context.Context, dir string) (Queue, error) { return openBull(ctx, pkg, dir, "tuned") },
+		Service:  "`removeOnComplete` by age, a job name, and `deduplication` with a `ttl` of 24 hours. Groups need BullMQ Pro.",
+		NoGroups: true,
+		Tuned:    "keeps no completed jobs or events",
+		Open:     func(ctx context.Context, dir string) (Queue, error) { return openBull(ctx, pkg, dir, "tuned") },
 	}
 	var installed struct{ Version string }
 	text, err := os.ReadFile(filepath.Join(pkg, "bullmq/node_modules/bullmq/package.json"))
 	if err != nil || json.Unmarshal(text, &installed) != nil {
 		p.Missing = "not installed; see -package"
 	}
-	p.Config = "bullmq " + installed.Version + " on ioredis over loopback TCP, retaining neither completed jobs nor events. " +
+	p.Config = "bullmq " + installed.Version + " on ioredis over loopback TCP, retaining no events, and completed jobs only where the workload has retention. " +
 		"The producers and the worker share one Node process. End to end, payloads pass to and from it outside the timed interval."
 	return p
 }
@@ -66,9 +68,19 @@ func (q *bullQueue) Enqueue(_ context.Context, payloads ...[]byte) error {
 	return q.node.roundTrip(nodeCall{Op: "enqueue", Payloads: payloads}, nil)
 }
 
+func (q *bullQueue) Send(_ context.Context, m Message) (added bool, err error) {
+	err = q.node.roundTrip(nodeCall{Op: "send", Messages: []Message{m}}, &added)
+	return added, err
+}
+
+func (q *bullQueue) Retained(context.Context) (list []Message, err error) {
+	err = q.node.roundTrip(nodeCall{Op: "retained"}, &list)
+	return list, err
+}
+
 func (q *bullQueue) Work(ctx context.Context, t Trial) (delivered [][]byte, err error) {
 	defer context.AfterFunc(ctx, func() { q.node.cmd.Process.Kill() })()
-	err = q.node.roundTrip(nodeCall{Op: "start", Payloads: t.Payloads, Concurrency: t.Concurrency}, nil)
+	err = q.node.roundTrip(nodeCall{Op: "start", Messages: t.Messages, Concurrency: t.Concurrency}, nil)
 	if err == nil {
 		err = t.Measure(func() error { return q.node.roundTrip(nodeCall{Op: "run"}, nil) })
 	}

@@ -40,6 +40,34 @@ func (q *holdfastQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
 	return err
 }
 
+func (q *holdfastQueue) Send(ctx context.Context, m Message) (bool, error) {
+	_, err := q.store.Enqueue(ctx, queueName, queue.Message{
+		Payload: m.Payload, Retention: m.Retention, Kind: m.Kind, Unique: m.Unique, Group: m.Group,
+	})
+	if errors.Is(err, queue.ErrDuplicate) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (q *holdfastQueue) Retained(ctx context.Context) ([]Message, error) {
+	var list []Message
+	o := queue.ListOptions{State: queue.Completed, Limit: 1000}
+	for {
+		page, err := q.store.List(ctx, queueName, o)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range page.Entries {
+			list = append(list, Message{Kind: e.Kind, Group: e.Group})
+		}
+		if page.Next == "" {
+			return list, nil
+		}
+		o.After = page.Next
+	}
+}
+
 func (q *holdfastQueue) Claim(ctx context.Context, n int) ([]Claim, error) {
 	c, err := q.store.Claim(ctx, queueName, queue.ClaimOptions{Max: n, Lease: lease})
 	if err != nil {

@@ -28,9 +28,10 @@ type nodeCall struct {
 	Name  string          `json:"name,omitempty"`
 	Entry json.RawMessage `json:"entry,omitempty"`
 
-	Port        string   `json:"port,omitempty"`
-	Concurrency int      `json:"concurrency,omitempty"`
-	Payloads    [][]byte `json:"payloads,omitempty"`
+	Port        string    `json:"port,omitempty"`
+	Concurrency int       `json:"concurrency,omitempty"`
+	Payloads    [][]byte  `json:"payloads,omitempty"`
+	Messages    []Message `json:"messages,omitempty"`
 }
 
 type nodeResponse struct {

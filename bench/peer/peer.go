@@ -47,6 +47,9 @@ type Peer struct {
 	// Tuned describes the settings that shorten the peer's latency, if any.
 	Tuned string
 
+	// Service describes how the peer runs the service workload, and what it lacks.
+	Service string
+
 	// Only, if set, lists the keys of the workloads to run.
 	Only []string
 
@@ -55,6 +58,7 @@ type Peer struct {
 	Floor       bool // only writes and syncs; concurrent callers form one batch
 	OneProcess  bool // cannot be shared between processes
 	NoBatch     bool // has no batch calls
+	NoGroups    bool // ignores Message.Group
 	MinWorkers  int  // skip workloads with fewer goroutines
 	MaxDepth    int  // largest practical backlog; zero means no limit
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest/testrun"
 )
@@ -177,8 +178,12 @@ func TestWork(t *testing.T) {
 				t.Errorf("unacked: got %d, %v, want %d", got, err, want)
 			}
 		}
+		var messages []Message
+		for _, p := range want {
+			messages = append(messages, Message{Payload: p})
+		}
 		for _, concurrency := range []int{1, 8} {
-			got, err := q.(Worker).Work(ctx, Trial{want, concurrency, func(f func() error) error {
+			got, err := q.(Worker).Work(ctx, Trial{messages, concurrency, func(f func() error) error {
 				defer unacked(0)
 				return f()
 			}})
@@ -191,6 +196,31 @@ func TestWork(t *testing.T) {
 			t.Fatal(err)
 		}
 		unacked(len(want))
+	})
+}
+
+// TestFeatures checks that each adapter retains a completed message and holds its
+// unique key, but no other.
+func TestFeatures(t *testing.T) {
+	forEachPeer(t, func(p Peer) bool { return p.HasWorker }, func(t *testing.T, p Peer) {
+		ctx, q := t.Context(), open(t, p, t.TempDir()).(workerQueue)
+		defer q.Close()
+		m := Message{Payload: text(1), Retention: 24 * time.Hour, Kind: Kind, Unique: "first", Group: "tenant"}
+		if _, err := q.Work(ctx, Trial{[]Message{m}, 1, func(f func() error) error { return f() }}); err != nil {
+			t.Fatal(err)
+		}
+		got, err := q.Retained(ctx)
+		if err != nil || len(got) != 1 || got[0].Kind != Kind || (got[0].Group == m.Group) == p.NoGroups {
+			t.Errorf("retained: got %+v, %v", got, err)
+		}
+		if added, err := q.Send(ctx, m); err != nil || added {
+			t.Errorf("the same key: got %v, %v, want false", added, err)
+		}
+		m.Payload = text(2)
+		m.Unique = "second"
+		if added, err := q.Send(ctx, m); err != nil || !added {
+			t.Errorf("another key: got %v, %v, want true", added, err)
+		}
 	})
 }
 

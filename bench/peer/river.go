@@ -22,7 +22,10 @@ func River() Peer {
 		Config: version("github.com/riverqueue/river") + " with goqite's database settings. " +
 			"`FetchCooldown` and `FetchPollInterval` are 1 ms, the minimum, which limits one handler to 1,000 messages/s. " +
 			"River records completions in background batches; the benchmark stops the client to flush the last one. " +
-			"Completed jobs are deleted between trials, untimed.",
+			"Unless the workload has retention, completed jobs are deleted between trials, untimed.",
+		Service: "A kind, `UniqueOpts.ByArgs` in place of a key, and its default retention of 24 hours, which bare jobs have too. " +
+			"Limits for each tenant need River Pro.",
+		NoGroups:  true,
 		Tuned:     "polls every 1 ms",
 		Open:      func(ctx context.Context, dir string) (Queue, error) { return openRiver(ctx, dir, pollInterval) },
 		HasWorker: true, HasListener: true, Only: workerOnly,
@@ -40,7 +43,7 @@ func RiverDefault() Peer {
 
 type riverArgs struct{ json.RawMessage }
 
-func (riverArgs) Kind() string { return queueName }
+func (riverArgs) Kind() string { return Kind }
 
 type riverQueue struct {
 	dir    string
@@ -75,6 +78,32 @@ func (q *riverQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
 	}
 	_, err := q.client.InsertManyFast(ctx, jobs)
 	return err
+}
+
+func (q *riverQueue) Send(ctx context.Context, m Message) (bool, error) {
+	job := river.InsertManyParams{Args: riverArgs{m.Payload}}
+	if m.Unique != "" { // each key has a payload of its own
+		job.InsertOpts = &river.InsertOpts{UniqueOpts: river.UniqueOpts{ByArgs: true}}
+	}
+	n, err := q.client.InsertManyFast(ctx, []river.InsertManyParams{job})
+	return n == 1, err
+}
+
+func (q *riverQueue) Retained(ctx context.Context) ([]Message, error) {
+	rows, err := q.db.QueryContext(ctx, `select kind from river_job where state = 'completed'`)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var list []Message
+	for rows.Next() {
+		var m Message
+		if err := rows.Scan(&m.Kind); err != nil {
+			return nil, err
+		}
+		list = append(list, m)
+	}
+	return list, rows.Err()
 }
 
 // startWorker starts a client that works jobs through db.
@@ -118,7 +147,9 @@ func (q *riverQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
 	if err := in.run(ctx, q, client.Stop); err != nil {
 		return nil, errors.Join(err, client.StopAndCancel(context.WithoutCancel(ctx)))
 	}
-	_, err = q.db.ExecContext(ctx, `delete from river_job where state = 'completed'`)
+	if t.Messages[0].Retention == 0 {
+		_, err = q.db.ExecContext(ctx, `delete from river_job where state = 'completed'`)
+	}
 	return in.payloads, err
 }
 

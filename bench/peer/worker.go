@@ -17,12 +17,33 @@ type Worker interface {
 	// received. The worker runs only during the call, so that its polling
 	// cannot disturb another peer's trial.
 	Work(ctx context.Context, t Trial) ([][]byte, error)
+
+	// Send enqueues m with the library's nearest features. It returns false if
+	// the unique key is held.
+	Send(ctx context.Context, m Message) (added bool, err error)
+
+	// Retained returns the kind and group of each completed message that the
+	// queue still has, in any order.
+	Retained(ctx context.Context) ([]Message, error)
+}
+
+// Kind is the kind of every message that has one. The libraries that require a
+// kind always use it.
+const Kind = queueName
+
+// A Message is a payload with optional features.
+type Message struct {
+	Payload   []byte        `json:"payload"`
+	Retention time.Duration `json:"retention"` // how long it is kept after the ack
+	Kind      string        `json:"kind"`      // empty or [Kind]
+	Unique    string        `json:"unique"`    // a key that is held during the retention
+	Group     string        `json:"group"`
 }
 
 // A Trial sends messages from producers to a running worker.
 type Trial struct {
-	Payloads    [][]byte // enqueued one per call
-	Concurrency int      // number of producers, and of handlers
+	Messages    []Message // enqueued one per call
+	Concurrency int       // number of producers, and of handlers
 
 	// Measure times f, which spans the first enqueue to the last durable ack.
 	Measure func(f func() error) error
@@ -39,7 +60,7 @@ type Listener interface {
 // The workloads that need no Claimer.
 var (
 	latencyOnly = []string{"latency"}
-	workerOnly  = []string{"worker", "worker-64", "latency"}
+	workerOnly  = []string{"worker", "worker-64", "retention", "service", "latency"}
 )
 
 // pollInterval is used by the peers that poll. It is the least River accepts.
@@ -48,7 +69,7 @@ const pollInterval = time.Millisecond
 // An inbox collects the deliveries of a Trial.
 type inbox struct {
 	trial Trial
-	full  chan struct{} // closed when there are as many deliveries as payloads
+	full  chan struct{} // closed when there are as many deliveries as messages
 
 	mu       sync.Mutex
 	payloads [][]byte
@@ -60,16 +81,28 @@ func (in *inbox) add(p []byte) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.payloads = append(in.payloads, p)
-	if len(in.payloads) == len(in.trial.Payloads) {
+	if len(in.payloads) == len(in.trial.Messages) {
 		close(in.full)
 	}
 }
 
-// run measures enqueueing the payloads and waiting until q is empty. It calls
+// A workerQueue is an open peer that has a worker.
+type workerQueue interface {
+	Queue
+	Worker
+}
+
+// run measures enqueueing the messages and waiting until q is empty. It calls
 // flush, if set, after the last delivery.
-func (in *inbox) run(ctx context.Context, q Queue, flush func(context.Context) error) error {
+func (in *inbox) run(ctx context.Context, q workerQueue, flush func(context.Context) error) error {
 	return in.trial.Measure(func() error {
-		err := parallel(in.trial.Concurrency, in.trial.Payloads, func(p []byte) error { return q.Enqueue(ctx, p) })
+		err := parallel(in.trial.Concurrency, in.trial.Messages, func(m Message) error {
+			added, err := q.Send(ctx, m)
+			if err == nil && !added {
+				return fmt.Errorf("the new unique key %q was refused", m.Unique)
+			}
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -101,13 +134,13 @@ func AwaitEmpty(ctx context.Context, q Queue) error {
 	}
 }
 
-// parallel divides the payloads among n goroutines, which call f for each.
-func parallel(n int, payloads [][]byte, f func([]byte) error) error {
+// parallel divides the items among n goroutines, which call f for each.
+func parallel[T any](n int, items []T, f func(T) error) error {
 	var g errgroup.Group
 	for first := range n {
 		g.Go(func() error {
-			for i := first; i < len(payloads); i += n {
-				if err := f(payloads[i]); err != nil {
+			for i := first; i < len(items); i += n {
+				if err := f(items[i]); err != nil {
 					return err
 				}
 			}

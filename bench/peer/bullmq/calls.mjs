@@ -13,6 +13,14 @@ const settings = {
 };
 let connect, queue, worker, pending, delivered, completed;
 
+// addArguments turns a Message of ../worker.go into the arguments of Queue.add.
+function addArguments({ payload, retention, kind, unique }) {
+  const options = {};
+  if (retention) options.removeOnComplete = { age: retention / 1e9 };
+  if (unique) options.deduplication = { id: unique, ttl: retention / 1e6 };
+  return [kind || queue.name, decode(payload), options];
+}
+
 function startWorker(concurrency, handler) {
   delivered = [];
   const options = { connection: connect(), concurrency, ...settings[queue.name].worker };
@@ -29,13 +37,20 @@ const calls = {
     if (payloads.length === 1) await queue.add(queue.name, decode(payloads[0]));
     else await queue.addBulk(payloads.map((p) => ({ name: queue.name, data: decode(p) })));
   },
+  // Queue.add does not report a duplicate, so this compares counts. No worker may be running.
+  async send({ messages }) {
+    const before = await calls.unacked();
+    await queue.add(...addArguments(messages[0]));
+    return (await calls.unacked()) > before;
+  },
+  retained: async () => (await queue.getCompleted(0, -1)).map((job) => ({ kind: job.name })),
   unacked: () => queue.getJobCountByTypes("waiting", "active", "delayed", "failed"),
   async listen({ concurrency }) {
     startWorker(concurrency, async (job) => deliver(encode(job.data)));
     await worker.waitUntilReady();
   },
-  async start({ payloads, concurrency }) {
-    pending = payloads.map(decode);
+  async start({ messages, concurrency }) {
+    pending = messages.map(addArguments);
     startWorker(concurrency, async (job) => void delivered.push(job.data));
     let left = pending.length;
     completed = new Promise((resolve, reject) => {
@@ -45,7 +60,7 @@ const calls = {
   },
   async run() {
     const produce = async () => {
-      while (pending.length > 0) await queue.add(queue.name, pending.pop());
+      while (pending.length > 0) await queue.add(...pending.pop());
     };
     await Promise.all([completed, ...Array.from({ length: worker.concurrency }, produce)]);
   },
