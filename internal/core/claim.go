@@ -175,7 +175,6 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 // putClaimed replaces the front message of s with its leased copy m.
 func (q *queueTx) putClaimed(id string, s Slot, m *Message) {
 	q.putSlot(id, s, Slot{s.replace(s.front(), nil).Pending, m})
-	q.takeTurn(m.meta().Group)
 }
 
 // payloadOf is like payload, but its error names the message. A read

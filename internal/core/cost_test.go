@@ -173,3 +173,24 @@ func TestHealthFindsAPauseWithoutATime(t *testing.T) {
 		must(f.Enqueue(ctx, "q", m))
 	}
 }
+
+// The message has a unique key and a group, and is retained.
+func TestRecordsTouchedByAMessageWithFeatures(t *testing.T) {
+	f := newFixture(t)
+	put := func(id string) {
+		m := message(id, "", 0)
+		m.Unique = id
+		m.Group = "g"
+		m.Retention = time.Hour
+		must(f.Enqueue(ctx, "q", m))
+	}
+	put("a")
+	put("b")
+	put("c")
+	touched := []int{f.tables.touched}
+	claimed := must(f.Claim(ctx, "q", queue.ClaimOptions{Max: 1}))
+	touched = append(touched, f.tables.touched)
+	f.is(f.Ack(ctx, claimed.Deliveries[0].Receipt), nil)
+	touched = append(touched, f.tables.touched)
+	f.equal(touched, []int{11, 17, 19})
+}

@@ -92,6 +92,7 @@
 //	relocate.go        what the file engine's collection needs
 //	snapshot.go        reading one revision while others commit
 //	transfer.go        exporting and importing primary records
+//	portable.go        what changes in a record on its way to another store
 //	skip.go            dropping messages whose payload could not be copied
 //	import.go          importing a v1 queue
 package core

@@ -55,7 +55,8 @@ func (g Group) held() int64 {
 	return g.Ready
 }
 
-// add counts the messages of s that belong to the named group n times.
+// add counts the messages of s that belong to the named group n times. It never
+// lowers Priority, which is an upper bound until putGroup corrects it.
 func (g *Group) add(name string, s Slot, n int64) {
 	for m := range s.messages {
 		switch {
@@ -65,6 +66,7 @@ func (g *Group) add(name string, s Slot, n int64) {
 		case m.State == queue.Ready:
 			g.Ready += n
 			g.Pending += n
+			g.Priority = max(g.Priority, int64(m.meta().Priority))
 		default:
 			g.Pending += n
 		}
@@ -120,7 +122,7 @@ func groupIndexKey(queueName, name string, g Group) string {
 }
 
 // countInGroups updates the groups after the slot old was replaced with s. A
-// group that gets its first live message joins at the back.
+// group goes to the back with its first live message and with every claim.
 func (q *queueTx) countInGroups(old, s Slot) {
 	names := make([]string, 0, 4)
 	for _, m := range []*Message{old.Claimed, old.Pending, s.Claimed, s.Pending} {
@@ -136,14 +138,18 @@ func (q *queueTx) countInGroups(old, s Slot) {
 		before := g.live()
 		g.add(name, old, -1)
 		g.add(name, s, 1)
+		claimed := claimedFrom(name, old, s)
 		if name == "" {
-			if g.live() > 0 && g.live() == q.Counts.ungrouped() {
+			if claimed || g.live() > 0 && g.live() == q.Counts.ungrouped() {
 				q.Groups.UngroupedTurn = q.Groups.LastTurn
 			}
 			continue
 		}
 		if before == 0 {
 			g.Turn = q.newTurn()
+		}
+		if claimed {
+			q.takeTurn(&g)
 		}
 		q.putGroup(name, g)
 	}
@@ -171,8 +177,9 @@ func (q *queueTx) putGroup(name string, g Group) {
 		windowEnd = last + limit.per
 		q.reviewIfSetBack(last, limit.per)
 	}
-	g.Priority = 0
-	if g.Ready > 0 {
+	if g.Ready == 0 {
+		g.Priority = 0
+	} else if g.Priority > 0 || g.Pauses.Since != 0 { // otherwise it need not read a message
 		_, m := q.resolve(q.firstMember(name))
 		g.Priority = int64(m.meta().Priority)
 		if untimed || g.Pauses.Since != 0 && q.group(name).Ready == 0 { // until now the pauses held nothing

@@ -27,17 +27,20 @@ func (q *queueTx) newTurn() uint64 {
 	return q.Groups.LastTurn
 }
 
-// takeTurn counts a claim of a message of the named group, which may be empty,
-// and moves the group to the back.
-func (q *queueTx) takeTurn(name string) {
-	if name == "" {
-		q.Groups.UngroupedTurn = q.Groups.LastTurn
-		return
-	}
-	g := q.group(name)
+// takeTurn counts a claim of one of g's messages, and moves g to the back.
+func (q *queueTx) takeTurn(g *Group) {
 	g.Turn = q.newTurn()
 	g.Window = q.Settings.groupLimit().counted(g.Window, q.tx.Now.Millis())
-	q.putGroup(name, g)
+}
+
+// claimedFrom reports whether replacing the slot old with s is a claim of a
+// message of the named group, which may be empty. Only a claim adds an attempt.
+func claimedFrom(group string, old, s Slot) bool {
+	before, m := old.front(), s.Claimed
+	if before == nil || m == nil || m.Generation != before.Generation {
+		return false
+	}
+	return m.Attempts > before.Attempts && m.meta().Group == group
 }
 
 // candidates returns up to limit ready messages in claim order. It returns only

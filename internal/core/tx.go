@@ -90,7 +90,8 @@ type Tx struct {
 	moreLate    bool // that may have left late messages
 	uncapped    bool // its enqueues are exempt from MaxPending
 
-	acked string // the generation that the operation has acked last
+	acked  string      // the generation that the operation has acked last
+	recent recentReads // what the operation has read last
 }
 
 // undoEntry records what one write replaced.
@@ -149,6 +150,7 @@ func (tx *Tx) update(f func(*Tx) error, buffer bool) error {
 	tx.moreLate = false
 	tx.uncapped = false
 	tx.acked = ""
+	tx.recent = recentReads{}
 	if err := catchAbort(func() error { return f(tx) }); err != nil {
 		tx.rollback(mark)
 		return err
@@ -177,6 +179,7 @@ func (tx *Tx) rollback(mark int) {
 		tx.undo = tx.undo[:mark]
 	}
 	tx.writes = mark
+	tx.recent = recentReads{}
 }
 
 // aborted carries an error up to Update, the way encoding/json unwinds. No
@@ -211,12 +214,40 @@ func inconsistent(format string, args ...any) error {
 
 // get returns the record under key, or the zero value and false.
 func get[T any](tx *Tx, key string) (record T, ok bool) {
-	value, err := tx.Tables.Get(key)
-	abortIf(err)
-	if value == nil {
+	read := tx.recent.find(key)
+	if read == nil {
+		value, err := tx.Tables.Get(key)
+		abortIf(err)
+		read = tx.recent.add(key, value)
+	}
+	if read.Value == nil {
 		return record, false
 	}
-	return value.(T), true
+	return read.Value.(T), true
+}
+
+// recentReads holds the last few results of Tables.Get. The rules of a transition
+// each read what they need, so several ask for one key. Often that is missing,
+// which an engine can tell only by searching all of its index.
+type recentReads struct {
+	records [4]Record
+	next    int // the position to replace
+}
+
+func (r *recentReads) find(key string) *Record {
+	for i := range r.records {
+		if r.records[i].Key == key {
+			return &r.records[i]
+		}
+	}
+	return nil
+}
+
+func (r *recentReads) add(key string, value any) *Record {
+	record := &r.records[r.next]
+	*record = Record{key, value}
+	r.next = (r.next + 1) % len(r.records)
+	return record
 }
 
 // set replaces old with record. For both, the zero value means no record.
@@ -237,6 +268,9 @@ func orNil[T comparable](record T) any {
 func (tx *Tx) write(key string, old, record any) {
 	tx.Tables.Set(key, record, old != nil)
 	tx.writes++
+	if read := tx.recent.find(key); read != nil {
+		read.Value = record
+	}
 	if _, ok := tx.Tables.(Undoer); !ok {
 		tx.undo = append(tx.undo, undoEntry{key, old, record != nil})
 	}
