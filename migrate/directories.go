@@ -6,12 +6,13 @@ import (
 	"errors"
 	"path/filepath"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/fsguard"
 	v1 "example.com/holdfast/v1"
 )
 
 // storeDir is the namespace directory of a v2 store; see docs/format-v2.md.
-const storeDir = ".fs-safe-queue-v2"
+const storeDir = filestore.StoreDir
 
 // checkDisjoint returns errInStore if store is anywhere below one of dirs.
 func checkDisjoint(store string, dirs ...string) error {

@@ -11,6 +11,10 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// StoreDir is the name of the directory that holds all files of a store. It is in
+// the directory that users name.
+const StoreDir = ".fs-safe-queue-v2"
+
 // DefaultMinFreeBytes is the default of v2's Options.MinFreeBytes.
 const DefaultMinFreeBytes = 8 << 20
 

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"example.com/holdfast/internal/samefile"
 	"example.com/holdfast/queue"
 )
 
@@ -128,20 +129,13 @@ func isWithin(path, store string) bool {
 
 // isFileOf reports whether path is store, or a file that SQLite keeps beside it.
 func isFileOf(path, store string) bool {
-	info, missing := os.Stat(store)
 	suffixes := DatabaseSuffixes
-	if missing == nil && info.IsDir() {
+	if info, err := os.Stat(store); err == nil && info.IsDir() {
 		suffixes = []string{""}
 	}
 	for _, suffix := range suffixes {
 		base, found := cutSuffixFold(path, suffix)
-		if !found {
-			continue
-		}
-		if base == store {
-			return true
-		}
-		if other, err := os.Stat(base); err == nil && missing == nil && os.SameFile(other, info) {
+		if found && (base == store || samefile.At(base, store)) {
 			return true
 		}
 	}

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"example.com/holdfast/internal/filestore"
 )
 
 // The names of a store's files, as docs/format-v2.md draws them. No other file of
 // this package spells or parses a name.
 const (
-	NamespaceDir = ".fs-safe-queue-v2"    // in the root; everything else is in it
+	NamespaceDir = filestore.StoreDir     // in the root; everything else is in it
 	FormatFile   = "format.json"          // written once; the lock's turnstile
 	StateFile    = "state.json"           // replaced by every commit
 	ObjectsDir   = "objects"              // one directory for each object, named by its token

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,6 +16,7 @@ import (
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/salvage"
+	"example.com/holdfast/internal/samefile"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
 )
@@ -90,7 +90,7 @@ func (c *command) salvage(ctx context.Context, tables, lost string) error {
 		return err
 	}
 	replace := ""
-	if c.from.Engine() == storeurl.SQLite && sameFile(tables, c.from.Path()) {
+	if c.from.Engine() == storeurl.SQLite && samefile.At(tables, c.from.Path()) {
 		replace, err = replaceCommand(tables, c.to.Path())
 		if err != nil {
 			return err
@@ -131,12 +131,6 @@ func (c *command) fill(ctx context.Context, lost string) (transfer.SalvageReport
 	}
 	defer target.Close() // every commit is durable already
 	return transfer.Salvage(ctx, source, target, lost, transfer.Options{Progress: c.progress})
-}
-
-func sameFile(a, b string) bool {
-	first, errA := os.Stat(a)
-	second, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
 // shownDamage is the number of defects that are printed. JSON output has all.

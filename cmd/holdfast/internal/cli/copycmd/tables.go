@@ -18,11 +18,9 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/emptyfile"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/transfer"
 )
-
-// databaseSuffixes end the names of the files that hold a database's contents.
-var databaseSuffixes = []string{"", "-wal", "-journal"}
 
 // salvageWithTables salvages into a new database that also has the application's
 // tables. It builds that in a temporary directory, so that a second run cannot
@@ -82,7 +80,7 @@ func (c *command) salvageWithTables(ctx context.Context, tables, lost string) (r
 // checkNoDatabase also refuses a log without its database, which SQLite would
 // apply to the new one.
 func checkNoDatabase(path string) error {
-	for _, suffix := range databaseSuffixes {
+	for _, suffix := range salvage.DatabaseSuffixes {
 		_, err := os.Lstat(path + suffix)
 		if err == nil {
 			return clierr.Usagef("with --tables-from, --to must be a new file, but %s exists", path+suffix)
@@ -110,7 +108,10 @@ func stateOf(path string) (s databaseState, err error) {
 	if err != nil {
 		return s, err
 	}
-	for _, suffix := range databaseSuffixes {
+	for _, suffix := range salvage.DatabaseSuffixes {
+		if suffix == "-shm" { // it holds no contents, and readers change it
+			continue
+		}
 		info, err := os.Stat(s.path + suffix)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):

@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/supervise"
 	"example.com/holdfast/internal/clock"
+	"example.com/holdfast/internal/filestore"
 )
 
 // stallAt is the message at which workers A and B stop making progress.
@@ -104,7 +105,7 @@ func (d *demo) killInCommit(ctx context.Context) error {
 // ownedBy reports whether the owner record in the transfer lock names pid. The
 // record is blank between commits; see docs/format-v2.md.
 func (d *demo) ownedBy(pid int) (bool, error) {
-	record, err := os.ReadFile(filepath.Join(d.sess.Dir, ".fs-safe-queue-v2", ".state-transfer.lock"))
+	record, err := os.ReadFile(filepath.Join(d.sess.Dir, filestore.StoreDir, ".state-transfer.lock"))
 	if err != nil {
 		return false, err
 	}

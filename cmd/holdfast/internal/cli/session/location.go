@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/filestore"
 )
 
 // Locate selects the store from --store or --dir, else HOLDFAST_STORE, else
@@ -71,7 +72,7 @@ func (sess *Session) Location() string { return cmp.Or(sess.Dir, sess.URL.String
 // holds all files of a file store. For other engines it returns "".
 func OwnedPath(u storeurl.URL) string {
 	if u.Engine() == storeurl.File {
-		return u.Path() + "/.fs-safe-queue-v2"
+		return u.Path() + "/" + filestore.StoreDir
 	}
 	return u.Path()
 }
