@@ -175,8 +175,7 @@ func KindOf(err error) Kind {
 }
 
 // Salvage is the advice for a damaged store.
-const Salvage = "stop all programs that use it, then move what is intact into a new store with holdfast salvage --from URL --to URL" +
-	" (for a SQLite database that also has your own tables, add --tables-from FILE)"
+const Salvage = "stop all programs that use it, then move what is intact into a new store with holdfast salvage --from URL --to URL"
 
 // AdviceFor returns advice to print instead of a command, or "".
 func AdviceFor(k Kind, err error) string {

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/server"
+	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
@@ -71,11 +72,20 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 		text += more
 		run = sess.NextCommand(k, f)
 	}
-	if advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err)); advice != "" {
+	if advice := sess.advice(err, k, f); advice != "" {
 		text += "; " + advice
 		run = ""
 	}
 	return text, run
+}
+
+// advice returns the remedy to print instead of a command, or "".
+func (sess *Session) advice(err error, k clierr.Kind, f clierr.Details) string {
+	advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err))
+	if advice == clierr.Salvage && sess.URL.Engine() == storeurl.SQLite {
+		advice += " (if the database also has your own tables, add --tables-from FILE)"
+	}
+	return advice
 }
 
 // Outage returns the health finding for a store that cannot be opened.
@@ -84,7 +94,7 @@ func (sess *Session) Outage(err error) queue.Finding {
 	f := clierr.DetailsOf(err)
 	text, run := sess.explain(err, k, f)
 	finding := queue.Finding{Code: queue.FindingUnavailable, Severity: queue.Outage}
-	advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err))
+	advice := sess.advice(err, k, f)
 	finding.Detail = strings.TrimSuffix(text, "; "+advice)
 	finding.Remedy = cmp.Or(advice, "correct what the error names")
 	if k.Err == queue.ErrFull {
