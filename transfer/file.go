@@ -27,8 +27,8 @@ const partialSuffix = ".holdfast-partial"
 // a complete backup. A crash may also leave path + ".holdfast-partial", which the
 // next backup to path removes. BackupFile returns queue.ErrExists if path exists
 // or another backup is writing it, and queue.ErrInvalid if it ends in a slash, is
-// inside the store, or names a file that SQLite may delete, such as the journal of
-// this or another database.
+// inside the store or among the files of another one, or names a file that SQLite
+// may delete, such as the journal of this or another database.
 func BackupFile(ctx context.Context, from queue.Store, path string, o Options) (BackupReport, error) {
 	if _, name := filepath.Split(path); name == "" {
 		return BackupReport{}, fmt.Errorf("%q has no file name: %w", path, queue.ErrInvalid)
@@ -46,6 +46,7 @@ func BackupFile(ctx context.Context, from queue.Store, path string, o Options) (
 		salvage.CheckOutside("path", path, database),
 		salvage.CheckOutside("path", path+partialSuffix, database),
 		salvage.CheckNotBesideDatabase("path", path),
+		salvage.CheckNotInFileStore("path", path),
 	); err != nil {
 		return BackupReport{}, err
 	}

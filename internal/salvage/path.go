@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/samefile"
 	"example.com/holdfast/queue"
 )
@@ -18,12 +19,38 @@ const partialSuffix = ".partial"
 var DatabaseSuffixes = []string{"", "-wal", "-shm", "-journal"}
 
 // CheckLostPath is CheckOutside for each file that WriteLost writes, and
-// CheckNotBesideDatabase.
+// CheckNotBesideDatabase and CheckNotInFileStore.
 func CheckLostPath(field, path, store string) error {
 	if path == "" {
 		return nil
 	}
-	return cmp.Or(CheckOutside(field, path, store), CheckOutside(field, path+partialSuffix, store), CheckNotBesideDatabase(field, path))
+	return cmp.Or(
+		CheckOutside(field, path, store),
+		CheckOutside(field, path+partialSuffix, store),
+		CheckNotBesideDatabase(field, path),
+		CheckNotInFileStore(field, path),
+	)
+}
+
+// CheckNotInFileStore returns a *queue.FieldError if path leads into the directory
+// that holds the files of any file store, which may delete what it finds there.
+// path need not exist, and may be empty.
+func CheckNotInFileStore(field, path string) error {
+	if path == "" {
+		return nil
+	}
+	path, err := absolute(path)
+	if err != nil {
+		return err
+	}
+	for _, at := range meanings(path) {
+		for ; at != filepath.Dir(at); at = filepath.Dir(at) {
+			if strings.EqualFold(filepath.Base(at), filestore.StoreDir) {
+				return belongsError(field, filepath.Dir(at))
+			}
+		}
+	}
+	return nil
 }
 
 // CheckNotBesideDatabase returns a *queue.FieldError if path is named like the
@@ -72,12 +99,22 @@ func CheckOutside(field, path, store string) error {
 		return err
 	}
 	resolved = resolve(resolved, new(maxLinks))
-	// After a symbolic link, ".." has one meaning for the kernel and another for a
-	// program that cleans the path.
-	if isWithin(resolve(path, new(maxLinks)), resolved) || isWithin(resolve(filepath.Clean(path), new(maxLinks)), resolved) {
-		return &queue.FieldError{Field: field, Reason: "belongs to the store at " + store + "; choose a path outside it", Err: queue.ErrInvalid}
+	for _, meaning := range meanings(path) {
+		if isWithin(meaning, resolved) {
+			return belongsError(field, store)
+		}
 	}
 	return nil
+}
+
+func belongsError(field, store string) error {
+	return &queue.FieldError{Field: field, Reason: "belongs to the store at " + store + "; choose a path outside it", Err: queue.ErrInvalid}
+}
+
+// meanings resolves an absolute path twice. After a symbolic link, ".." has one
+// meaning for the kernel and another for a program that cleans the path.
+func meanings(path string) []string {
+	return []string{resolve(path, new(maxLinks)), resolve(filepath.Clean(path), new(maxLinks))}
 }
 
 // absolute is like filepath.Abs, but keeps "..".

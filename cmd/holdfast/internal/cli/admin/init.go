@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -41,6 +42,9 @@ the default under Termux, because Android often kills processes.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c.policy != "" && c.policy != string(holdfast.Stop) && c.policy != string(holdfast.AutoRecover) {
 				return clierr.Usagef("--on-dead-owner %q: must be stop or recover", c.policy)
+			}
+			if err := salvage.CheckNotInFileStore("--store", sess.URL.Path()); err != nil {
+				return err
 			}
 			ctx := cmd.Context()
 			create := c.createDatabase

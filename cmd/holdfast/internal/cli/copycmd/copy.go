@@ -88,7 +88,8 @@ func (c *command) parseStores(from, to string) (err error) {
 	return err
 }
 
-// checkSeparate refuses two stores of which one would own files of the other.
+// checkSeparate refuses two stores of which one would own files of the other,
+// and a destination among the files of a third.
 func (c *command) checkSeparate() error {
 	from, to := session.OwnedPath(c.from), session.OwnedPath(c.to)
 	toErr := salvage.CheckOutside("--to", to, from)
@@ -96,7 +97,7 @@ func (c *command) checkSeparate() error {
 	if toErr != nil && fromErr != nil {
 		return clierr.Usagef("--from and --to name the same store")
 	}
-	return cmp.Or(toErr, fromErr)
+	return cmp.Or(toErr, fromErr, salvage.CheckNotInFileStore("--to", c.to.Path()))
 }
 
 func (c *command) parse(flag, text string) (u storeurl.URL, err error) {

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/salvage"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
 )
@@ -60,6 +61,9 @@ func restore(ctx context.Context, sess *session.Session, from io.Reader, o trans
 		return err
 	}
 	if err := checkNotDatabaseFile(sess, from); err != nil {
+		return err
+	}
+	if err := salvage.CheckNotInFileStore("--store", sess.URL.Path()); err != nil {
 		return err
 	}
 	target, err := openOrCreate(ctx, sess, true)

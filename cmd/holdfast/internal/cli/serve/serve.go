@@ -125,10 +125,13 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 		MaxConnections: f.connections,
 	}
 	store := session.OwnedPath(sess.URL)
+	check := func(flag, path string) error {
+		return cmp.Or(salvage.CheckOutside(flag, path, store), salvage.CheckNotInFileStore(flag, path))
+	}
 	if err := cmp.Or(
-		salvage.CheckOutside("--token-file", f.tokenFile, store),
-		salvage.CheckOutside("--read-token-file", f.readTokenFile, store),
-		salvage.CheckOutside("--unix", f.unix, store),
+		check("--token-file", f.tokenFile),
+		check("--read-token-file", f.readTokenFile),
+		check("--unix", f.unix),
 	); err != nil {
 		return err
 	}
