@@ -45,7 +45,8 @@ func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupRe
 	if to.file == nil {
 		from = withoutImports{from}
 	}
-	d, s, err := fillClosed(ctx, from, to, o)
+	children := newChildCheck(from)
+	d, s, err := fillClosed(ctx, children, to, o)
 	if errors.Is(err, queue.ErrDamaged) {
 		return BackupReport{}, fmt.Errorf("%w: %w", ErrBackup, err)
 	}
@@ -53,8 +54,11 @@ func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupRe
 		return BackupReport{}, err
 	}
 	err = to.Check(ctx) // the checksums do not prove that the records fit together
+	if err == nil {
+		err = children.finish(ctx, d)
+	}
 	if errors.Is(err, queue.ErrCorrupt) || errors.Is(err, core.ErrInconsistent) {
-		return BackupReport{}, fmt.Errorf("%w: %w", ErrBackup, err)
+		return BackupReport{}, &SourceError{fmt.Errorf("%w: %w", ErrBackup, err)}
 	}
 	if err != nil {
 		return BackupReport{}, err

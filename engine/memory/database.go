@@ -117,9 +117,18 @@ func (t *tables) Set(key string, record any, exists bool) {
 	} else {
 		_, existed = t.tree.Set(key, record)
 	}
-	if existed != exists { // this bug would corrupt the file engine's counts
+	if existed != exists && !t.transferring() { // this bug would corrupt the file engine's counts
 		panic(fmt.Sprintf("key %q: exists is %v, but the state machine assumed %v", key, existed, exists))
 	}
+}
+
+// transferring reports whether the store holds an unfinished transfer. Two records
+// of a forged backup may need the same index entry. That is no bug of the state
+// machine, and the check at the end of the restore refuses it.
+func (t *tables) transferring() bool {
+	key, _ := core.FirstMarker(true)
+	_, marked := t.tree.Get(key)
+	return marked
 }
 
 func (t *tables) Scan(from, to string, yield func(string, any) bool) error {
