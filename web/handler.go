@@ -4,6 +4,7 @@ package web
 
 import (
 	"cmp"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"time"
@@ -49,6 +50,11 @@ type Options struct {
 	// the file engine, a read-only handle that has a ReadLockTimeout keeps the
 	// dashboard working while a stopped process holds the lock. Nil: the store.
 	Reader queue.Store
+
+	// Logger receives one error when the store can no longer be read, and one line
+	// when it can be read again. The handler tries every five seconds.
+	// Nil: slog.Default().
+	Logger *slog.Logger
 }
 
 // A Handler serves the dashboard, the API and the metrics of one store. It is
@@ -87,6 +93,7 @@ func New(store queue.Store, o Options) (*Handler, error) {
 		StoreFlags: o.StoreFlags,
 		MaxWait:    o.MaxWait,
 		MaxWaiters: cmp.Or(o.MaxWaiters, defaultMaxWaiters),
+		Logger:     cmp.Or(o.Logger, slog.Default()),
 	})
 	dashboard.Register(server.Handle)
 	server.Start()

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -120,4 +121,35 @@ func TestWaitingClaimOutlastsTheServersWriteTimeout(t *testing.T) {
 	if body, err := io.ReadAll(response.Body); err != nil || response.StatusCode != http.StatusOK {
 		t.Errorf("got %s %s, %v", response.Status, body, err)
 	}
+}
+
+// A failingStore cannot be read while down is set.
+type failingStore struct {
+	queue.Store
+	down atomic.Bool
+}
+
+func (s *failingStore) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+	if s.down.Load() {
+		return queue.Status{}, queue.ErrUnavailable
+	}
+	return s.Store.Status(ctx, o)
+}
+
+func TestOutageAndRecoveryAreLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		store := &failingStore{Store: memory.New(nil)}
+		h, err := web.New(store, web.Options{Authorize: web.Allow(web.ReadOnly), Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		check(t, err)
+		for _, down := range []bool{false, true, false, true} {
+			store.down.Store(down)
+			time.Sleep(time.Minute)
+		}
+		h.Close()
+		got := regexp.MustCompile(`level=\w+`).FindAllString(log.String(), -1)
+		if !slices.Equal(got, []string{"level=ERROR", "level=INFO", "level=ERROR"}) {
+			t.Errorf("the log of two outages and one recovery is:\n%s", &log)
+		}
+	})
 }

@@ -6,6 +6,7 @@ package api
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"sync"
 	"time"
@@ -32,6 +33,7 @@ type Config struct {
 	StoreFlags string
 	MaxWait    time.Duration
 	MaxWaiters int
+	Logger     *slog.Logger
 }
 
 // A Server handles requests whose paths have no prefix. Create one with [New].

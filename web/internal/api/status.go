@@ -92,12 +92,21 @@ func history(_ context.Context, s *Server, in historyIn) (out monitor.Series, er
 
 // recordHistory samples the status until the server or the store is closed. A
 // failed or unconfirmed read leaves a gap. It reads through Store, which unlike
-// Reader can recover after another process has died.
+// Reader can recover after another process has died. It logs when the reads
+// begin to fail, and when they succeed again.
 func (s *Server) recordHistory() {
+	var failingSince time.Time
 	for s.ending.Err() == nil {
 		st, err := s.Store.Status(s.ending, queue.StatusOptions{})
-		if errors.Is(err, queue.ErrClosed) {
+		switch {
+		case errors.Is(err, queue.ErrClosed), s.ending.Err() != nil:
 			return
+		case err != nil && failingSince.IsZero():
+			failingSince = time.Now()
+			s.Logger.Error("cannot read the store", "error", err)
+		case err == nil && !failingSince.IsZero():
+			s.Logger.Info("the store can be read again", "after", time.Since(failingSince).Round(time.Second))
+			failingSince = time.Time{}
 		}
 		if err == nil && st.Confirmed {
 			for _, ring := range s.history {

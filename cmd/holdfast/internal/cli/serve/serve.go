@@ -120,7 +120,7 @@ server is down, and would receive their token.`,
 
 func serve(ctx context.Context, sess *session.Session, s, reader session.Store, f serveFlags) (err error) {
 	config := server.Config{
-		Web:            web.Options{Reader: reader, Location: sess.Location(), StoreFlags: sess.StoreFlags(), MaxWait: f.maxWait},
+		Web:            web.Options{Reader: reader, Location: sess.Location(), StoreFlags: sess.StoreFlags(), MaxWait: f.maxWait, Logger: sess.Logger()},
 		MetricsOpen:    f.metricsOpen,
 		MaxConnections: f.connections,
 	}

@@ -3,7 +3,6 @@
 package session
 
 import (
-	"log/slog"
 	"time"
 
 	"example.com/holdfast/cmd/holdfast/internal/sqlitedriver"
@@ -23,11 +22,7 @@ func databaseOptions(onBusy func(time.Duration) error) *storeurl.Options {
 
 // withLog makes the engines write their warnings to stderr, and returns o.
 func (sess *Session) withLog(o *storeurl.Options) *storeurl.Options {
-	var handler slog.Handler = slog.NewTextHandler(sess.Stderr, nil)
-	if sess.JSON {
-		handler = slog.NewJSONHandler(sess.Stderr, nil)
-	}
-	o.Redis = &redis.Options{Logger: slog.New(handler)}
+	o.Redis = &redis.Options{Logger: sess.Logger()}
 	return o
 }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
@@ -118,6 +119,14 @@ func (sess *Session) Tip(format string, args ...any) {
 	if !sess.JSON && sess.IsTerminal(sess.Stderr) {
 		sess.Note("", format, args...)
 	}
+}
+
+// Logger returns a logger that writes to stderr, as JSON if the output is JSON.
+func (sess *Session) Logger() *slog.Logger {
+	if sess.JSON {
+		return slog.New(slog.NewJSONHandler(sess.Stderr, nil))
+	}
+	return slog.New(slog.NewTextHandler(sess.Stderr, nil))
 }
 
 // ErrJSON writes v as one line to stderr.
