@@ -28,7 +28,7 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 	s.Advance(minute)
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{Limit: 4})), "a b c d") // the others are overdue
 	s.puts(desk, "r", "n", "p", "q", "i")
-	s.put(desk, "l", s.after(time.Hour))
+	s.put(desk, "l", s.after(time.Hour), unique("held", 0))
 	for _, id := range []string{"p", "q", "i"} {
 		s.fail(s.load(desk, id).Receipt, "before")
 	}
@@ -111,7 +111,7 @@ func refusedChanges(r queue.Receipt) []refusedChange {
 		{"purge under an unknown name", queue.ErrNotFailed, queue.PurgeChange{Ref: ref(mail, "unknown")}},
 		{"purge in another queue", queue.ErrNotFailed, queue.PurgeChange{Ref: ref(spool, "failed")}},
 		{"purge in a bad queue", queue.ErrInvalid, queue.PurgeChange{Ref: ref("a/", "failed")}},
-		{"flow with a held unique key", queue.ErrDuplicate, node(mail, "z", with(node(desk, "z"), unique("done", 0)))},
+		{"flow with a held unique key", queue.ErrDuplicate, node(mail, "z", with(node(desk, "z"), unique("held", 0)))},
 		{"cancel of an unknown ID", queue.ErrNotFound, queue.CancelChange{Ref: ref(mail, "unknown")}},
 		{"run now of a failed message", queue.ErrNotFound, queue.RunNowChange{Ref: ref(mail, "failed")}},
 		{"a cursor too long", queue.ErrTooLarge, queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", rules.MaxCursorBytes+1)}},
