@@ -199,9 +199,8 @@ func TestRestoreReadErrorIsNotABadBackup(t *testing.T) {
 }
 
 func TestRestoreChecksRecordsAgainstEachOther(t *testing.T) {
-	// forged returns a backup with these notes, and with messages that have these
-	// sequence numbers, of which 7 was never issued.
-	forged := func(notes []core.Record, seqs ...uint64) io.Reader {
+	// forged returns a backup with these sequence numbers, of which 7 was never issued.
+	forged := func(seqs ...uint64) io.Reader {
 		var b bytes.Buffer
 		w := must(newBackupWriter(&b, backupHeader{Store: "forged"}))
 		for i, seq := range seqs {
@@ -209,31 +208,18 @@ func TestRestoreChecksRecordsAgainstEachOther(t *testing.T) {
 			m := &core.Message{Generation: id, Seq: seq, State: queue.Ready, Payload: &core.Payload{Data: one}}
 			check(w.Write(backupEntry{Record: core.Record{Key: "slot q " + id, Value: core.Slot{Pending: m}}}))
 		}
-		for _, note := range notes {
-			check(w.Write(backupEntry{Record: note}))
-		}
-		q := core.Queue{Next: 7, Extended: true}
+		q := core.Queue{Next: 7}
 		q.Counters.Enqueued = uint64(len(seqs))
 		check(w.Write(backupEntry{Record: core.Record{Key: "queue q", Value: q}}))
 		check(w.Close(backupEnd{}))
 		return &b
 	}
-	child := func(parent string) core.Record {
-		return core.Record{Key: core.ChildKey("q", parent, 0), Value: core.ChildNote{Queue: "q", ID: "a", Generation: "a"}}
-	}
-	gone := core.Record{Key: core.FlowKey("q", "gone"), Value: core.FlowNote{Generation: "gone", Expires: 1}}
 	forEngines(t, func(t *testing.T, create func() store) {
 		to := create()
-		for _, backup := range []io.Reader{
-			forged(nil, 7),
-			forged(nil, 3, 3),
-			forged([]core.Record{child("missing")}, 1),
-			forged([]core.Record{child("gone"), child("missing"), gone}, 1),
-		} {
-			wantError(t, errOf(Restore(ctx, backup, to, Options{})), ErrBackup)
-			wantClosed(t, to)
-		}
-		must(Restore(ctx, forged([]core.Record{child("gone"), gone}, 1), create(), Options{}))
+		wantError(t, errOf(Restore(ctx, forged(7), to, Options{})), ErrBackup)
+		wantClosed(t, to)
+		wantError(t, errOf(Restore(ctx, forged(3, 3), to, Options{})), ErrBackup)
+		wantClosed(t, to)
 		restoreInto(to, backupOf(fill(memory.New(nil)), Options{}), Options{})
 	})
 }

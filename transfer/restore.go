@@ -45,8 +45,7 @@ func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupRe
 	if to.file == nil {
 		from = withoutImports{from}
 	}
-	children := newChildCheck(from)
-	d, s, err := fillClosed(ctx, children, to, o)
+	d, s, err := fillClosed(ctx, from, to, o)
 	if errors.Is(err, queue.ErrDamaged) {
 		return BackupReport{}, fmt.Errorf("%w: %w", ErrBackup, err)
 	}
@@ -54,9 +53,6 @@ func restore(ctx context.Context, r io.Reader, to endpoint, o Options) (BackupRe
 		return BackupReport{}, err
 	}
 	err = to.Check(ctx) // the checksums do not prove that the records fit together
-	if err == nil {
-		err = children.finish(ctx, d)
-	}
 	if errors.Is(err, queue.ErrCorrupt) || errors.Is(err, core.ErrInconsistent) {
 		return BackupReport{}, &SourceError{fmt.Errorf("%w: %w", ErrBackup, err)}
 	}

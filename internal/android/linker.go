@@ -7,8 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-
-	"example.com/holdfast/internal/samefile"
 )
 
 // A Launch describes how this process was started.
@@ -39,7 +37,7 @@ func readLaunch() Launch {
 	}
 	l := Launch{Linker: exe, Program: program, Args: direct.Args}
 	// glibc's loader removes its argument itself.
-	if len(l.Args) > 1 && samefile.At(l.Args[1], program) {
+	if len(l.Args) > 1 && sameFile(l.Args[1], program) {
 		l.Args = l.Args[1:]
 	}
 	return l
@@ -68,4 +66,10 @@ func mappedFile(address uintptr) string {
 		}
 	}
 	return ""
+}
+
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/filestore"
-	"example.com/holdfast/internal/samefile"
 	"example.com/holdfast/queue"
 )
 
@@ -164,6 +163,14 @@ func isWithin(path, store string) bool {
 	return true
 }
 
+// SameFile reports whether the paths a and b lead to one file, following symbolic
+// links. It returns false if either cannot be examined.
+func SameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}
+
 // isFileOf reports whether path is store, or a file that SQLite keeps beside it.
 func isFileOf(path, store string) bool {
 	suffixes := DatabaseSuffixes
@@ -172,7 +179,7 @@ func isFileOf(path, store string) bool {
 	}
 	for _, suffix := range suffixes {
 		base, found := cutSuffixFold(path, suffix)
-		if found && (base == store || samefile.At(base, store)) {
+		if found && (base == store || SameFile(base, store)) {
 			return true
 		}
 	}

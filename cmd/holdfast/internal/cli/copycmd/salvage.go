@@ -16,7 +16,6 @@ import (
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/salvage"
-	"example.com/holdfast/internal/samefile"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/transfer"
 )
@@ -90,7 +89,7 @@ func (c *command) salvage(ctx context.Context, tables, lost string) error {
 		return err
 	}
 	replace := ""
-	if c.from.Engine() == storeurl.SQLite && samefile.At(tables, c.from.Path()) {
+	if c.from.Engine() == storeurl.SQLite && salvage.SameFile(tables, c.from.Path()) {
 		replace, err = replaceCommand(tables, c.to.Path())
 		if err != nil {
 			return err
