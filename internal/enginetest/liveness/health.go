@@ -167,7 +167,11 @@ func (s *sim) expectReadyFindings(e expectation, j *job, aged bool) {
 
 func (s *sim) expectLeaseFindings(e expectation, j *job, stored queue.Entry, aged bool) {
 	// No handler of the other queues takes that long, but a dead worker's lease may.
-	if attempt := stored.History[len(stored.History)-1]; j.queue != tenantQueue && s.clock.now().Sub(attempt.StartedAt) >= maxWait {
+	held := s.clock.now().Sub(stored.History[len(stored.History)-1].StartedAt)
+	if j.claim != nil { // the clock may have been set back since the claim
+		held = max(held, time.Since(j.claim.at))
+	}
+	if j.queue != tenantQueue && held >= maxWait {
 		e.add(queue.FindingNoProgress, j.queue, false)
 	}
 	switch left := stored.Deadline.Sub(s.clock.now()); {
