@@ -94,6 +94,9 @@ func (db *database) Run(ctx context.Context, op *core.Op) error {
 	if op.Kind == core.Read {
 		return db.read(ctx, func(_ *conn, tx *core.Tx) error { return op.Apply(tx) })
 	}
+	if op.Kind == core.Grow { // a claim or, rarely, a setting
+		defer db.watcher.claimed()
+	}
 	return db.writer.submit(ctx, &call{op: op})
 }
 

@@ -34,10 +34,7 @@ const maxKnown = 64
 // validate checks the settings of a borrowed connection. If the store has not
 // used that connection before, and it sees a new revision, it also syncs the log.
 func (w *writeAheadLog) validate(l *loan) error {
-	w.mu.Lock()
-	opened := w.known[l.identity()]
-	w.mu.Unlock()
-	if opened != nil {
+	if opened := w.openedBy(l); opened != nil {
 		if err := checkDurability(l.conn); err != nil {
 			return err
 		}
@@ -48,6 +45,13 @@ func (w *writeAheadLog) validate(l *loan) error {
 		return err
 	}
 	return w.adopt(l, revision != w.durable.Load())
+}
+
+// openedBy returns the log that l has open, or nil if l is not known.
+func (w *writeAheadLog) openedBy(l *loan) fs.FileInfo {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.known[l.identity()]
 }
 
 // adopt checks and remembers a new connection, which must have read the database.

@@ -35,8 +35,9 @@ type Options struct {
 	// PollInterval is how often the store reads one row, while a Wait or WaitDue
 	// call is blocked, to notice the commits of other handles and of EnqueueTx.
 	// The handle's own commits wake those calls at once. Zero: on Linux, after
-	// each write to the database and every 30 s; elsewhere every 50 ms. Set it in a
-	// testing/synctest bubble, which cannot wait for file events.
+	// each write to the database and every 30 s; elsewhere every 50 ms. With
+	// zero, a handle that keeps losing messages to other handles reacts up to 50 ms
+	// later. Set it in a testing/synctest bubble, which cannot wait for file events.
 	PollInterval time.Duration
 
 	// NoUpgrade leaves the schema of an earlier release as it is. Such a store can

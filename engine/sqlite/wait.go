@@ -3,6 +3,7 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,7 +13,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Pauses between two polls. A poll reads the header.
+// Pauses between two polls. A poll reads the revision.
 const (
 	// firstPoll follows a write to the log. That write comes before the commit is
 	// visible: the writer still has to fsync and to update shared memory, which
@@ -26,6 +27,15 @@ const (
 	pollWithoutEvents = 50 * time.Millisecond
 )
 
+const (
+	// checkEvery is the least time between two polls that also check the files,
+	// the schema version and the connection's settings.
+	checkEvery = time.Second
+
+	// maxBackoff limits watcher.backoff.
+	maxBackoff = 50 * time.Millisecond
+)
+
 // watcher tells blocked calls about new revisions. SQLite does not announce the
 // commits of other connections, so a goroutine polls while any call is blocked.
 type watcher struct {
@@ -34,6 +44,14 @@ type watcher struct {
 	parked  atomic.Int64  // blocked calls
 	arrived chan struct{} // capacity 1: a call has blocked
 	polls   atomic.Int64  // counted for tests
+	checked time.Time     // of the last poll that passed all checks
+
+	// Waiting processes race for each message, and all but one waste a turn at the
+	// write lock. So a handle that has lost reacts later, by a random time of up to
+	// backoff, and usually finds the message taken. Each loss doubles backoff, and
+	// a commit resets it, so the last winner is not delayed.
+	backoff atomic.Int64 // a time.Duration
+	woken   atomic.Bool  // a wait has ended since the last claim or commit
 
 	mu       sync.Mutex
 	revision uint64        // the last observed
@@ -48,6 +66,29 @@ func (w *watcher) observe(revision uint64) {
 		w.wakeLocked()
 	}
 	w.revision = revision
+}
+
+// committed records a commit of this handle.
+func (w *watcher) committed(revision uint64) {
+	w.woken.Store(false)
+	w.backoff.Store(0)
+	w.observe(revision)
+}
+
+// claimed records the end of a claim. If the claim followed a wait and nothing
+// was committed, another handle was faster.
+func (w *watcher) claimed() {
+	if w.woken.Swap(false) {
+		longer := 2*time.Duration(w.backoff.Load()) + firstPoll
+		w.backoff.Store(int64(min(longer, maxBackoff)))
+	}
+}
+
+// delay returns how much later than usual the handle reacts to a write or
+// to a due time.
+func (w *watcher) delay() time.Duration {
+	backoff := time.Duration(w.backoff.Load())
+	return backoff/2 + rand.N(backoff/2+1)
 }
 
 func (w *watcher) wake() {
@@ -90,8 +131,15 @@ func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64
 			done, next = check(tx)
 			return nil
 		})
-		if err != nil || done {
+		if err != nil {
 			return err
+		}
+		if done {
+			db.watcher.woken.Store(true)
+			return nil
+		}
+		if next != 0 && db.options.PollInterval == 0 {
+			next += db.watcher.delay().Milliseconds()
 		}
 		if err := db.sleep(ctx, changed, next, mark); err != nil {
 			return err
@@ -168,8 +216,8 @@ func (db *database) pollAfterWrites(events logEvents) {
 		}
 		pause = min(2*pause, pollWithEvents)
 		if written {
-			pause = firstPoll
-			db.pause(firstPoll) // limits the polls of a busy database
+			pause = firstPoll + time.Duration(db.watcher.backoff.Load())
+			db.pause(firstPoll + db.watcher.delay()) // limits the polls of a busy database
 		}
 		db.poll()
 	}
@@ -196,11 +244,39 @@ func (db *database) poll() {
 		}
 	}
 	w.polls.Add(1)
+	if time.Since(w.checked) < checkEvery {
+		if revision, ok := db.peekRevision(); ok {
+			w.observe(revision)
+			return
+		}
+	}
 	err := db.read(context.Background(), func(_ *conn, tx *core.Tx) error {
+		w.checked = time.Now()
 		w.observe(tx.Base)
 		return nil
 	})
 	if err != nil {
 		w.wake() // each call gets the error from its own read
 	}
+}
+
+// peekRevision reads the revision with one statement and no checks. That is
+// enough to wake the blocked calls, which then make a checked read. If ok is
+// false, the caller must make one too, which reports any error.
+func (db *database) peekRevision() (revision uint64, ok bool) {
+	ctx, cancel := db.limitWait(db.open)
+	defer cancel()
+	pooled, err := db.pool.Conn(ctx)
+	if err != nil {
+		return 0, false
+	}
+	l := &loan{conn: newConn(pooled), pooled: pooled}
+	defer l.release()
+	// A connection that has not opened the log yet could meet an exclusive lock,
+	// and would wait for the application's busy timeout.
+	if db.log.openedBy(l) == nil {
+		return 0, false
+	}
+	err = l.run("SELECT revision FROM holdfast_store", &revision)
+	return revision, err == nil
 }

@@ -274,7 +274,7 @@ func (w *writer) commit() error {
 	err := w.tx.Commit() // the commit point
 	if err == nil {
 		w.db.log.durable.Store(w.tables.Revision)
-		w.db.watcher.observe(w.tables.Revision)
+		w.db.watcher.committed(w.tables.Revision)
 		return nil
 	}
 	w.loan.rollback() // not every driver does
