@@ -66,6 +66,9 @@ type fleet struct {
 	total    usage   // while messages were sent
 	seconds  float64 // that this took
 	messages int
+
+	latencyFile string        // to which worker processes write; empty with a server
+	latency     time.Duration // median, from the start of an enqueue to that of the handler
 }
 
 // A usage is an amount of work.
@@ -177,6 +180,9 @@ func (c config) measureMessages(ctx context.Context, f *fleet) (err error) {
 		return err
 	})
 	log.Printf("%s, %d workers: %d messages in %.1f s", f.name, f.workers, f.messages, f.seconds)
+	if err == nil && !f.server {
+		f.latency, err = medianLatency(f.latencyFile, f.messages)
+	}
 	return err
 }
 
@@ -193,7 +199,7 @@ func printTables(fleets []*fleet) {
 			servers += fmt.Sprintf("| %s | %d | %.1f | %.2f | %.2f | %.1f | %.0f |\n",
 				f.name, f.workers, m.scripts, m.cpu*1e3, f.idle.scripts, f.idle.commands, f.idle.cpu*1e6)
 		} else {
-			processes += fmt.Sprintf("| %s | %d | %.2f | %.0f |\n", f.name, f.workers, m.cpu*1e3, f.idle.cpu*1e6)
+			processes += fmt.Sprintf("| %s | %d | %.2f | %.1f | %.0f |\n", f.name, f.workers, m.cpu*1e3, f.latency.Seconds()*1e3, f.idle.cpu*1e6)
 		}
 	}
 	if servers != "" {
@@ -202,8 +208,8 @@ func printTables(fleets []*fleet) {
 		fmt.Println(servers)
 	}
 	if processes != "" {
-		fmt.Println("| Engine | Processes | Worker ms per message | Idle µs/s |")
-		fmt.Println("| --- | ---: | ---: | ---: |")
+		fmt.Println("| Engine | Processes | Worker ms per message | Median latency, ms | Idle µs/s |")
+		fmt.Println("| --- | ---: | ---: | ---: | ---: |")
 		fmt.Println(processes)
 	}
 }

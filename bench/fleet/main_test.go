@@ -35,5 +35,8 @@ func TestEveryFleetHandlesItsMessages(t *testing.T) {
 		if f.total.cpu <= 0 || f.server && f.total.scripts < 2 {
 			t.Errorf("%s used %+v for its messages", f.name, f.total)
 		}
+		if !f.server && f.latency <= 0 {
+			t.Errorf("%s has the latency %v", f.name, f.latency)
+		}
 	}
 }

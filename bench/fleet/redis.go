@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"io"
 	"os"
 	"regexp"
 	"strconv"
@@ -84,7 +85,7 @@ func (c config) startRedis(ctx context.Context, n int) (*fleet, error) {
 	for i := range n {
 		workers.Go(func() {
 			time.Sleep(time.Duration(i) * c.stagger(n))
-			check(ctx, c.work(ctx, s.URL("fleet")))
+			check(ctx, c.work(ctx, s.URL("fleet"), io.Discard))
 		})
 	}
 	f := c.newFleet("Holdfast", n, producer)
@@ -128,7 +129,7 @@ func (c config) startAsynq(ctx context.Context, n int) (*fleet, error) {
 		name: "asynq", workers: n, server: true, usage: s.usage,
 		enqueue: func(ctx context.Context) error {
 			pending.Add(1)
-			_, err := producer.EnqueueContext(ctx, asynq.NewTask(queueName, payload), asynq.ProcessIn(c.delay))
+			_, err := producer.EnqueueContext(ctx, asynq.NewTask(queueName, c.payload()), asynq.ProcessIn(c.delay))
 			return err
 		},
 		drained: func(ctx context.Context) error {
