@@ -121,7 +121,11 @@ func (db *database) addLongReader(ctx context.Context, report *core.Report) (fou
 	if !found {
 		return false, err
 	}
-	time.Sleep(readerPatience)
+	select {
+	case <-time.After(readerPatience):
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
 	second, found, err := db.findReader(ctx)
 	if !found || second != first {
 		return false, err

@@ -143,6 +143,8 @@ func (w *writer) begin(ctx context.Context) error {
 	}
 	c := newConn(tx)
 	c.prepare = func(query string) (*sql.Stmt, error) { return w.statements.get(tx, query) }
+	c.pooled = l.pooled
+	c.repeats = map[string]int{}
 	w.loan = l
 	w.tx = tx
 	w.conn = c
@@ -169,6 +171,7 @@ func (w *writer) rollback() {
 }
 
 func (w *writer) returnLoan() {
+	w.conn.closeStatements()
 	w.loan.release()
 	w.loan = nil
 	w.tx = nil
@@ -228,7 +231,7 @@ func (w *writer) apply(batch []*call) error {
 	enqueues := false
 	payloadBytes := int64(0)
 	for _, c := range batch {
-		c.err = fromCore(tx.Update(c.op.Apply))
+		c.err = fromCore(tx.UpdateBuffered(c.op.Apply))
 		if w.conn.failed != nil {
 			return w.conn.failed
 		}
@@ -236,6 +239,7 @@ func (w *writer) apply(batch []*call) error {
 		enqueues = enqueues || c.op.Kind == core.Enqueue
 		payloadBytes += c.payloadBytes()
 	}
+	tx.Flush()
 	if !tx.Changed() && !force {
 		_, err := t.Flush(func(string) bool { return false })
 		return err

@@ -4,5 +4,6 @@
 //
 // Primary records are rows (rows.go, save.go). Core's index entries are not
 // stored: they are read from SQL indexes on those rows (ranges.go, load.go).
-// A transaction's writes are buffered until it is saved (overlay.go).
+// A transaction's writes are buffered until it is saved (cache.go,
+// overlay.go).
 package tables

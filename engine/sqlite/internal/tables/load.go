@@ -15,7 +15,7 @@ import (
 // a commit it may serve the next transaction, unless somebody else has
 // committed in between.
 type Tables struct {
-	overlay
+	cache
 	Header
 
 	conn     Conn
@@ -41,7 +41,7 @@ func (s Schema) Open(c Conn, cached *Tables) (*Tables, error) {
 		t = &Tables{Header: header, schema: s}
 	}
 	t.conn = c
-	t.Source = source{c, &t.Header, header.Version < s.Version()}
+	t.source = source{c, &t.Header, header.Version < s.Version()}
 	return t, nil
 }
 
@@ -74,18 +74,24 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 		return r.end, nil
 	}
 	query := r.load
-	if s.earlier && r.table != nil {
+	end = r.end
+	switch {
+	case s.earlier && r.table != nil:
 		list, err := r.table.selectList(s.conn)
 		if err != nil {
 			return "", err
 		}
 		query = "SELECT " + list + r.loadFrom
+	case r.table == notes && to == from+"\x00" && strings.Contains(from, " unique:"):
+		// Reading the next row too proves that the keys before it are absent. Among
+		// digests, no later read would fall into that gap.
+		query = r.lookup
+		end = to
 	}
 	var last string
 	var record any
 	var invalid error
 	row := r.newRow()
-	end = r.end
 	err = s.conn.Query(query, r.bound(from), values(nil, row.columns(nil)), func() bool {
 		key := row.key()
 		if key != last && record != nil {
@@ -103,6 +109,13 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 			last = key
 			record = row.record(record)
 			invalid = validate(key, record)
+			if invalid != nil && key > from {
+				// Only a read that needs this record reports it.
+				end = key
+				record = nil
+				invalid = nil
+				return false
+			}
 		}
 		return invalid == nil
 	})

@@ -27,11 +27,17 @@ type overlayChange struct {
 	Old, New any
 }
 
-// maxCached is about how many unchanged records and ranges are kept.
+// maxCached is about how many unchanged records and ranges an overlay keeps.
 var maxCached = 1 << 12
+
+// readAhead is how many records are loaded at least when a read continues where
+// an earlier one ended. Claims do that, because generated IDs sort by time.
+const readAhead = 32
 
 // overlay implements core.Tables. It may serve one transaction after another as
 // long as nobody else changes the source.
+//
+// While no range is loaded, records is empty and a write only adds to changes.
 type overlay struct {
 	Source overlaySource
 
@@ -57,9 +63,11 @@ func (o *overlay) Get(key string) (record any, err error) {
 // Set implements core.Tables.
 func (o *overlay) Set(key string, record any, exists bool) {
 	var old any
-	if record == nil {
+	switch {
+	case o.loaded.Len() == 0:
+	case record == nil:
 		old, _ = o.records.Delete(key)
-	} else {
+	default:
 		old, _ = o.records.Set(key, record)
 	}
 	if i, ok := o.changed[key]; ok {
@@ -170,18 +178,34 @@ func (o *overlay) CountUpTo(from, to string, limit int) (n int, _ error) {
 // cover returns an end in (from, to] such that records is complete for
 // [from, end). It loads up to limit records if it has to.
 func (o *overlay) cover(from, to string, limit int) (end string, err error) {
-	if _, end := o.rangeAtOrBefore(from); end > from {
+	_, end = o.rangeAtOrBefore(from)
+	if end > from {
 		return min(end, to), nil
 	}
+	loadTo := to
+	if end == from && from != "" {
+		limit = max(limit, readAhead)
+		if to == from+"\x00" {
+			loadTo = o.nextRangeStart(from)
+		}
+	}
 	o.evict()
-	end, err = o.Source.Load(from, to, limit, func(key string, record any) {
+	end, err = o.Source.Load(from, loadTo, limit, func(key string, record any) {
 		_, changed := o.changed[key]
 		if _, cached := o.records.Get(key); !changed && !cached {
 			o.records.Set(key, record)
 		}
 	})
 	if err != nil {
+		o.forget()
 		return "", err
+	}
+	if o.loaded.Len() == 0 {
+		for _, c := range o.changes {
+			if c.New != nil {
+				o.records.Set(c.Key, c.New)
+			}
+		}
 	}
 	// Merge the new range with those that it touches.
 	for {
@@ -207,16 +231,25 @@ func (o *overlay) rangeAtOrBefore(key string) (start, end string) {
 	return start, end
 }
 
+// nextRangeStart returns the start of the first loaded range after key, or a key
+// after all others.
+func (o *overlay) nextRangeStart(key string) string {
+	start := "\xff"
+	o.loaded.Ascend(key, func(s, _ string) bool {
+		start = s
+		return false
+	})
+	return start
+}
+
 // evict drops everything but the changes once the cache is too large.
 func (o *overlay) evict() {
-	if o.records.Len()+o.loaded.Len() <= maxCached+3*len(o.changes) {
-		return
+	if o.records.Len()+o.loaded.Len() > maxCached+3*len(o.changes) {
+		o.forget()
 	}
+}
+
+func (o *overlay) forget() {
 	o.records.Clear()
 	o.loaded.Clear()
-	for _, c := range o.changes {
-		if c.New != nil {
-			o.records.Set(c.Key, c.New)
-		}
-	}
 }

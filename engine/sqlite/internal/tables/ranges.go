@@ -3,6 +3,7 @@ package tables
 import (
 	"fmt"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 )
@@ -16,6 +17,7 @@ type keyRange struct {
 	value       string // the column that an index entry points to
 	load, count string
 	loadFrom    string // load without its SELECT list
+	lookup      string // like load, for exactly one key
 	since       int64  // the schema version that added it; in earlier ones it is empty
 }
 
@@ -64,16 +66,20 @@ var ranges = []keyRange{
 }
 
 // lastRange is an empty range after every key.
-var lastRange = keyRange{start: "\xff"}
+var lastRange = keyRange{start: "\xff", end: "\xff"}
 
 // rangeFrom returns the range that contains key, or else the next one.
-func rangeFrom(key string) *keyRange {
-	for i := range ranges {
-		if key < ranges[i].end {
-			return &ranges[i]
-		}
+func rangeFrom(key string) *keyRange { return rangeAt(rangeIndex(key)) }
+
+func rangeIndex(key string) int {
+	return sort.Search(len(ranges), func(i int) bool { return key < ranges[i].end })
+}
+
+func rangeAt(i int) *keyRange {
+	if i == len(ranges) {
+		return &lastRange
 	}
-	return &lastRange
+	return &ranges[i]
 }
 
 func byState(name, state string, grouped int) keyRange {
@@ -116,7 +122,9 @@ func newRange(name, source, value string, t *table, fields []field) keyRange {
 	key := join(newIndexRow(&r).columns(nil)[:len(fields)], "", ", ")
 	marks := placeholders(len(fields))
 	r.loadFrom = fmt.Sprintf(" FROM %s (%s) >= (%s) ORDER BY %[2]s", source, key, marks)
-	r.load = "SELECT " + join(r.newRow().columns(nil), "", ", ") + r.loadFrom
+	selectList := "SELECT " + join(r.newRow().columns(nil), "", ", ")
+	r.load = selectList + r.loadFrom
+	r.lookup = fmt.Sprintf("%s FROM %s (%s) = (%s)", selectList, source, key, marks)
 	r.count = fmt.Sprintf("SELECT count(*) FROM %s (%s) >= (%s) AND (%[2]s) < (%[3]s)", source, key, marks)
 	return r
 }
