@@ -27,7 +27,9 @@ type conn struct {
 
 	// If session is a *sql.Tx, pooled may be its connection. Package sql starts a
 	// goroutine for each query of a Tx, but none for a query of its connection.
-	// So a query that is repeated often is prepared again there.
+	// So a query that is repeated often is prepared again there. Such a query must
+	// not return driver.ErrBadConn, or package sql would wait for the Tx to end.
+	// The drivers return it only once their connection is closed or has panicked.
 	pooled  *sql.Conn
 	repeats map[string]int
 

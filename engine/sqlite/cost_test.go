@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/metrics"
 	"strings"
 	"sync"
 	"testing"
@@ -40,9 +41,14 @@ func cycle(ctx context.Context, s *Store, m queue.Message) error {
 
 // openCounting opens a store that adds the instructions that SQLite runs to steps.
 func openCounting(t *testing.T, uri string, o *Options, steps *int) *Store {
+	return openTraced(t, uri, o, func(s *sqlite3.Stmt) { *steps += s.Status(sqlite3.STMTSTATUS_VM_STEP, true) })
+}
+
+// openTraced opens a store that calls ran after each statement.
+func openTraced(t *testing.T, uri string, o *Options, ran func(*sqlite3.Stmt)) *Store {
 	db, err := driver.Open(uri, func(c *sqlite3.Conn) error {
 		return c.Trace(sqlite3.TRACE_PROFILE, func(_ sqlite3.TraceEvent, statement, _ any) error {
-			*steps += statement.(*sqlite3.Stmt).Status(sqlite3.STMTSTATUS_VM_STEP, true)
+			ran(statement.(*sqlite3.Stmt))
 			return nil
 		})
 	})
@@ -126,6 +132,51 @@ func TestCostOfOneMessage(t *testing.T) {
 	must(t, cycle(t.Context(), s, sized(512)))
 	if f.syncs != 3 || f.written > 72<<10 || steps > 1200 {
 		t.Errorf("three commits took %d syncs, %d bytes and %d steps", f.syncs, f.written, steps)
+	}
+}
+
+func goroutinesCreated() int {
+	sample := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
+	metrics.Read(sample)
+	return int(sample[0].Value.Uint64())
+}
+
+func TestStatementsOfServiceMessages(t *testing.T) {
+	const n = 200
+	ctx, path := t.Context(), newPath(t)
+	counts := map[string]int{}
+	count := func(s *sqlite3.Stmt) {
+		verb, _, _ := strings.Cut(s.SQL(), " ")
+		counts[verb]++
+	}
+	// The consumer finds nothing in its cache, as if it were another process.
+	producer, consumer := openTraced(t, dsn(path), nil, count), openTraced(t, dsn(path), nil, count)
+	changes := make([]queue.Change, n)
+	for i := range changes {
+		changes[i] = queue.EnqueueChange{Queue: "q", Message: queue.Message{
+			Payload: []byte("1"), Kind: "k", Unique: fmt.Sprint(i), Group: fmt.Sprint(i % 4), Retention: time.Hour,
+		}}
+	}
+	clear(counts)
+	goroutines := goroutinesCreated()
+	must(t, errOf(producer.Update(ctx, changes...)))
+	got, err := consumer.Claim(ctx, "q", queue.ClaimOptions{Max: n})
+	must(t, err)
+	for i, d := range got.Deliveries {
+		changes[i] = queue.AckChange{Receipt: d.Receipt}
+	}
+	must(t, errOf(consumer.Update(ctx, changes...)))
+	goroutines = goroutinesCreated() - goroutines
+	t.Log(counts, goroutines)
+
+	// Each message needs its payload, and its unique key in both handles.
+	for verb, each := range map[string]int{"SELECT": 3, "INSERT": 5, "UPDATE": 2, "DELETE": 1} {
+		if counts[verb] == 0 || counts[verb] > each*n+n/3 {
+			t.Errorf("%d messages took %d %s statements, want about %d each", n, counts[verb], verb, each)
+		}
+	}
+	if goroutines > n/2 {
+		t.Errorf("%d messages started %d goroutines", n, goroutines)
 	}
 }
 

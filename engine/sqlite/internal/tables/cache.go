@@ -1,11 +1,29 @@
 package tables
 
+import "strings"
+
 // A cache implements core.Tables with one overlay for each of the ranges. A
 // table that grows quickly therefore evicts only its own records, and an index
 // that nobody reads is never sorted.
 type cache struct {
 	source   overlaySource
 	overlays []*overlay // by rangeIndex; nil until first used
+
+	// uniques has the current notes of recently used unique keys, or nil for those
+	// that have none. They are small, have no useful order, and are read again
+	// when their message ends, by which time the overlay has evicted them.
+	uniques map[string]any
+}
+
+func isUniqueNote(key string) bool {
+	return strings.HasPrefix(key, "note ") && strings.Contains(key, " unique:")
+}
+
+func (c *cache) rememberUnique(key string, record any) {
+	if c.uniques == nil || len(c.uniques) >= 4*maxCached {
+		c.uniques = map[string]any{}
+	}
+	c.uniques[key] = record
 }
 
 // overlayOf returns the overlay that holds key, and the end of its keys.
@@ -24,13 +42,33 @@ func (c *cache) overlayOf(key string) (_ *overlay, end string) {
 // Get implements core.Tables.
 func (c *cache) Get(key string) (any, error) {
 	o, _ := c.overlayOf(key)
-	return o.Get(key)
+	if !isUniqueNote(key) {
+		return o.Get(key)
+	}
+	record, known := c.uniques[key]
+	if known {
+		return record, nil
+	}
+	record, err := o.getOnce(key)
+	if err != nil {
+		return nil, err
+	}
+	c.rememberUnique(key, record)
+	return record, nil
 }
 
 // Set implements core.Tables.
 func (c *cache) Set(key string, record any, exists bool) {
 	o, _ := c.overlayOf(key)
-	o.Set(key, record, exists)
+	var old any
+	if isUniqueNote(key) {
+		old = c.uniques[key]
+		c.rememberUnique(key, record)
+	}
+	if exists && old == nil {
+		old = unread{}
+	}
+	o.replace(key, old, record)
 }
 
 // Scan implements core.Tables.

@@ -82,7 +82,7 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 			return "", err
 		}
 		query = "SELECT " + list + r.loadFrom
-	case r.table == notes && to == from+"\x00" && strings.Contains(from, " unique:"):
+	case isUniqueNote(from) && to == from+"\x00":
 		// Reading the next row too proves that the keys before it are absent. Among
 		// digests, no later read would fall into that gap.
 		query = r.lookup

@@ -34,7 +34,7 @@ var maxCached = 1 << 12
 // an earlier one ended. Claims do that, because generated IDs sort by time.
 const readAhead = 32
 
-// overlay implements core.Tables. It may serve one transaction after another as
+// overlay holds the records of one range of keys. It may serve one transaction after another as
 // long as nobody else changes the source.
 //
 // While no range is loaded, records is empty and a write only adds to changes.
@@ -47,7 +47,7 @@ type overlay struct {
 	changed map[string]int            // key → index in changes
 }
 
-// Get implements core.Tables.
+// Get returns the record under key, or nil.
 func (o *overlay) Get(key string) (record any, err error) {
 	if i, ok := o.changed[key]; ok {
 		return o.changes[i].New, nil
@@ -60,22 +60,31 @@ func (o *overlay) Get(key string) (record any, err error) {
 	return record, err
 }
 
-// Set implements core.Tables.
-func (o *overlay) Set(key string, record any, exists bool) {
-	var old any
+// getOnce is like Get, but does not keep what it loads.
+func (o *overlay) getOnce(key string) (record any, err error) {
+	if i, ok := o.changed[key]; ok {
+		return o.changes[i].New, nil
+	}
+	_, err = o.Source.Load(key, key+"\x00", 1, func(_ string, r any) { record = r })
+	return record, err
+}
+
+// replace writes record over old, which is nil, the current record or unread.
+func (o *overlay) replace(key string, old, record any) {
+	var cached any
 	switch {
 	case o.loaded.Len() == 0:
 	case record == nil:
-		old, _ = o.records.Delete(key)
+		cached, _ = o.records.Delete(key)
 	default:
-		old, _ = o.records.Set(key, record)
+		cached, _ = o.records.Set(key, record)
 	}
 	if i, ok := o.changed[key]; ok {
 		o.changes[i].New = record
 		return
 	}
-	if exists && old == nil {
-		old = unread{}
+	if cached != nil {
+		old = cached
 	}
 	if o.changed == nil {
 		o.changed = map[string]int{}
@@ -95,7 +104,7 @@ func (o *overlay) Flush(wanted func(key string) bool) (changes []overlayChange, 
 			continue
 		}
 		if c.Old == (unread{}) {
-			c.Old, err = (&overlay{Source: o.Source}).Get(c.Key)
+			c.Old, err = (&overlay{Source: o.Source}).getOnce(c.Key)
 			if err != nil {
 				return nil, err
 			}
@@ -114,7 +123,7 @@ func (o *overlay) Flush(wanted func(key string) bool) (changes []overlayChange, 
 	return changes, nil
 }
 
-// Scan implements core.Tables.
+// Scan is as in core.Tables.
 func (o *overlay) Scan(from, to string, yield func(string, any) bool) error {
 	for n := 0; from < to; n++ {
 		end, err := o.cover(from, to, min(4+2*n, 256))
@@ -141,7 +150,7 @@ func (o *overlay) Scan(from, to string, yield func(string, any) bool) error {
 	return nil
 }
 
-// Count implements core.Tables.
+// Count is as in core.Tables.
 func (o *overlay) Count(from, to string) (int, error) {
 	n, err := o.Source.Count(from, to)
 	for _, c := range o.changes {
@@ -156,7 +165,7 @@ func (o *overlay) Count(from, to string) (int, error) {
 	return n, err
 }
 
-// CountUpTo implements core.LimitCounter.
+// CountUpTo is as in core.LimitCounter.
 func (o *overlay) CountUpTo(from, to string, limit int) (n int, _ error) {
 	for from < to && n < limit {
 		end, err := o.cover(from, to, limit)

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -31,18 +32,19 @@ func (m mapSource) Load(from, to string, limit int, add func(string, any)) (stri
 
 func (m mapSource) Count(from, to string) (int, error) { return len(m.keys(from, to)), nil }
 
-// A mirror makes the same random changes to an overlay and to a map.
+// A mirror makes the same random changes to a cache and to a map.
 type mirror struct {
 	t            *testing.T
 	rng          *rand.Rand
-	overlay      *overlay
+	overlay      *cache
 	stored, want mapSource
 }
 
-// key returns one or two of the letters a to f.
+// key returns a short key in one of two tables.
 func (m *mirror) key() string {
-	letters := []byte{'a' + byte(m.rng.IntN(6)), 'a' + byte(m.rng.IntN(6))}
-	return string(letters[:1+m.rng.IntN(2)])
+	prefixes := []string{"note q last:", "note q unique:", "slot q "}
+	letters := []byte{'a' + byte(m.rng.IntN(4)), 'a' + byte(m.rng.IntN(3))}
+	return prefixes[m.rng.IntN(len(prefixes))] + string(letters[:1+m.rng.IntN(2)])
 }
 
 func (m *mirror) get() {
@@ -69,7 +71,9 @@ func (m *mirror) scan() {
 		got = append(got, key)
 		return record == m.want[key]
 	})
-	if want := m.want.keys(from, to); !slices.Equal(got, want) || all != len(want) || few != min(all, 3) {
+	want := m.want.keys(from, to)
+	oneTable := rangeIndex(from) == rangeIndex(to)
+	if !slices.Equal(got, want) || oneTable && (all != len(want) || few != min(all, 3)) {
 		m.t.Fatalf("got %q and counts %d and %d, want %q", got, all, few, want)
 	}
 }
@@ -87,6 +91,38 @@ func (m *mirror) flush() {
 	}
 }
 
+type countingSource struct {
+	mapSource
+	loads int
+}
+
+func (s *countingSource) Load(from, to string, limit int, add func(string, any)) (string, error) {
+	s.loads++
+	return s.mapSource.Load(from, to, limit, add)
+}
+
+func TestGrowingTableEvictsOnlyItsOwnRecords(t *testing.T) {
+	defer func(n int) { maxCached = n }(maxCached)
+	maxCached = 10
+	source := &countingSource{mapSource: mapSource{"group q a": 1, "note q unique:a": 2}}
+	c := &cache{source: source}
+	loads := func(keys ...string) int {
+		source.loads = 0
+		for _, key := range keys {
+			_, _ = c.Get(key)
+		}
+		return source.loads
+	}
+	loads("group q a", "note q unique:a", "note q last:")
+	for i := range 2 * maxCached {
+		c.Set(fmt.Sprint("note q last:", i), 1, false)
+	}
+	_, _ = c.Flush(func(string) bool { return true })
+	if kept, evicted := loads("group q a", "note q unique:a"), loads("note q last:1"); kept != 0 || evicted != 1 {
+		t.Errorf("got %d and %d loads, want 0 and 1", kept, evicted)
+	}
+}
+
 func TestBehavesLikeAMap(t *testing.T) {
 	defer func(n int) { maxCached = n }(maxCached)
 	for seed := range uint64(300) {
@@ -96,7 +132,7 @@ func TestBehavesLikeAMap(t *testing.T) {
 			m.stored[m.key()] = 1 + m.rng.IntN(3)
 		}
 		m.want = maps.Clone(m.stored)
-		m.overlay = &overlay{Source: m.stored}
+		m.overlay = &cache{source: m.stored}
 		actions := []func(){m.get, m.set, m.scan, m.flush}
 		for range 60 {
 			actions[m.rng.IntN(len(actions))]()

@@ -52,7 +52,8 @@ var (
 	periodic = newTable("holdfast_periodic", 2, func() row { return new(periodicRow) })
 )
 
-// rowsOf appends the rows that store a record.
+// rowsOf appends the rows that store a record. Before a row is written, it must
+// be passed to encodeMeta.
 func rowsOf(rows []row, key string, record any) []row {
 	_, key, _ = strings.Cut(key, " ")
 	first, second, _ := strings.Cut(key, " ")
@@ -66,7 +67,7 @@ func rowsOf(rows []row, key string, record any) []row {
 	case core.Periodic:
 		return append(rows, &periodicRow{first, second, toJSON(r.Meta), r})
 	case core.Failed:
-		return append(rows, &failedRow{first, second, r.FailedAt, newMessageRow(r.Queue, r.ID, r.Message)})
+		return append(rows, &failedRow{first, second, r.FailedAt, newMessageRow(r.Queue, r.ID, r.Message, toJSON(r.Message.Meta))})
 	case core.Slot:
 		for _, m := range []*core.Message{r.Claimed, r.Pending} {
 			if m != nil {
@@ -126,8 +127,8 @@ type messageRow struct {
 	payloadID, payloadBytes int64
 }
 
-func newMessageRow(name, id string, m *core.Message) messageRow {
-	return messageRow{name, id, toJSON(m.Meta), *m, m.Payload.Offset, m.Payload.Size}
+func newMessageRow(name, id string, m *core.Message, meta string) messageRow {
+	return messageRow{name, id, meta, *m, m.Payload.Offset, m.Payload.Size}
 }
 
 func (r *messageRow) columns(list []column) []column {
@@ -160,7 +161,7 @@ type liveRow struct {
 const never = math.MaxInt64 - 1
 
 func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
-	r := &liveRow{messageRow: newMessageRow(name, id, m)}
+	r := &liveRow{messageRow: newMessageRow(name, id, m, "")}
 	if m.Lease != nil {
 		r.lease = *m.Lease
 		r.leaseEnd = cmp.Or(m.Lease.BootDeadline, m.Lease.Deadline, never)
@@ -187,6 +188,23 @@ func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
 		r.keyHead = m.State == queue.Ready
 	}
 	return r
+}
+
+// encodeMeta fills in the meta columns of a live message's row and of the row
+// that it replaces, which may be nil. If they share their Meta, as in most
+// updates, both stay empty and so the column is not written.
+func encodeMeta(before, after row) {
+	r, live := after.(*liveRow)
+	if !live {
+		return
+	}
+	if old, ok := before.(*liveRow); ok {
+		if old.Meta == r.Meta {
+			return
+		}
+		old.meta = toJSON(old.Meta)
+	}
+	r.meta = toJSON(r.Meta)
 }
 
 func (r *liveRow) columns(list []column) []column {

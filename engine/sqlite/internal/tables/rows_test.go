@@ -71,6 +71,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 		}
 		var got any
 		for _, written := range rowsOf(nil, key, want) {
+			encodeMeta(nil, written)
 			read := rangeFrom(key).newRow()
 			for i, c := range read.columns(nil) {
 				reflect.ValueOf(c.value).Elem().Set(reflect.ValueOf(written.columns(nil)[i].value).Elem())

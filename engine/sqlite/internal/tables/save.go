@@ -144,6 +144,7 @@ func (t *Tables) saveRecord(c overlayChange) error {
 		if i < 0 {
 			err = t.write(table, nil, key)
 		} else {
+			encodeMeta(old, added[i])
 			added = slices.Delete(added, i, i+1)
 			if set := changed(t.old, t.new); len(set) > 0 {
 				err = t.write(table, set, key)
@@ -154,6 +155,7 @@ func (t *Tables) saveRecord(c overlayChange) error {
 		}
 	}
 	for _, r := range added {
+		encodeMeta(nil, r)
 		t.new = r.columns(t.new[:0])
 		if err := t.write(table, changed(table.defaults, t.new), nil); err != nil {
 			return err
