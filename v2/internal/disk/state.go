@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/go-json-experiment/json"
 
@@ -86,24 +87,28 @@ func invalidObjectName(name string) error {
 // NewIndexReader returns a reader of the index objects in the directory that
 // objects returns.
 func NewIndexReader(objects func() fsguard.Dir) *index.Reader {
+	var buffer []byte
 	return index.NewReader(func(name string, offset, size int64) ([]byte, error) {
 		object, ok := ParseToken(name)
 		if !ok {
 			return nil, invalidObjectName(name)
 		}
-		return readIndexObject(objects(), object, offset, size)
+		file, err := openObject(objects(), object, IndexFile)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", IndexPath(name), AsUnsafe(err))
+		}
+		defer file.Close() // read-only
+		if size > maxIndexBuffer {
+			return ReadRange(file, offset, size)
+		}
+		buffer = slices.Grow(buffer[:0], int(size))
+		n, err := ReadFull(file, buffer[:size], offset)
+		return buffer[:n], err
 	}, decodeIndexRecord)
 }
 
-// readIndexObject reads a range of a segment or manifest.
-func readIndexObject(objects fsguard.Dir, name Token, offset, size int64) ([]byte, error) {
-	file, err := openObject(objects, name, IndexFile)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", IndexPath(name.String()), AsUnsafe(err))
-	}
-	defer file.Close() // read-only
-	return ReadRange(file, offset, size)
-}
+// maxIndexBuffer is the largest read for which an index reader reuses its buffer.
+const maxIndexBuffer = 512 << 10
 
 // IndexPath returns the path of an index object within the namespace.
 func IndexPath(object string) string { return ObjectsDir + "/" + object + "/" + IndexFile }

@@ -224,7 +224,7 @@ func (c *compaction) step(depth int) error {
 		}
 		// Leave the entries behind the cursor for the next sweep. They are few and
 		// far apart, so moving them would use up the step without advancing.
-		behind, _ := slices.BinarySearchFunc(entries, from, compareKey)
+		behind := search(entries, from)
 		var rest []entry
 		lower, rest, err = c.mergeInto(lower, entries[behind:], c.StepSegments)
 		if err != nil {
@@ -255,7 +255,7 @@ func (c *compaction) mergeInto(level []Segment, entries []entry, limit int) (out
 	for i, s := range level {
 		n := len(entries) // how many belong to s
 		if i+1 < len(level) {
-			n, _ = slices.BinarySearchFunc(entries, level[i+1].First, compareKey)
+			n = search(entries, level[i+1].First)
 		}
 		// Also rewrite a small neighbour, so that small segments do not pile up.
 		beforeRewrite := len(entries) > 0 && (i+2 >= len(level) || entries[0].key < level[i+2].First)
@@ -275,7 +275,7 @@ func (c *compaction) mergeInto(level []Segment, entries []entry, limit int) (out
 			return nil, nil, err
 		}
 		out = append(append(out, written...), s)
-		merged = nil
+		merged = merged[:0]
 	}
 	written, err := c.write(merged)
 	return append(out, written...), entries, err
@@ -287,7 +287,7 @@ func (c *compaction) consume(s Segment) ([]entry, error) {
 		delete(c.created, s.Object)
 		return created, nil
 	}
-	entries, err := c.tree.version.r.readSegment(s)
+	entries, err := c.tree.version.r.takeSegment(s)
 	if err != nil {
 		return nil, &inputError{s.Object, err}
 	}
@@ -308,7 +308,7 @@ func (c *compaction) write(entries []entry) (segments []Segment, err error) {
 			return nil, err
 		}
 		s := Segment{Object: name, First: entries[0].key, Last: entries[n-1].key, Totals: Totals{Bytes: int64(size), Entries: n}}
-		c.created[name] = entries[:n]
+		c.created[name] = slices.Clone(entries[:n]) // to be cached without its neighbours
 		c.written += size
 		segments = append(segments, s)
 		entries = entries[n:]
@@ -326,8 +326,10 @@ func (c *compaction) finish() (objects []Object, err error) {
 		l := &c.levels[depth]
 		for i, s := range l.Segments {
 			if entries, ok := c.created[s.Object]; ok {
-				var data []byte
-				l.Segments[i], data = encodeSegment(s.Object, entries, c.BlockBytes)
+				w, data := encodeSegment(s.Object, entries, c.BlockBytes)
+				l.Segments[i] = w.Segment
+				r.written.add(w)
+				r.lists.add(w.Object, w.Blocks, w.blocks)
 				objects = append(objects, Object{s.Object, data})
 			}
 		}
@@ -341,9 +343,9 @@ func (c *compaction) finish() (objects []Object, err error) {
 			}
 			data := mustMarshal(l.Segments)
 			objects = append(objects, Object{name, data})
-			r.manifests.add(name, Extent{Size: int64(len(data))}, l.Segments)
-			l.Segments = nil
 			l.Manifest = &Manifest{name, extentOf(data, 0)}
+			r.manifests.add(name, l.Manifest.Extent, l.Segments)
+			l.Segments = nil
 		}
 	}
 	if c.flushed {

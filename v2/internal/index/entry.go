@@ -1,9 +1,11 @@
 package index
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -21,30 +23,97 @@ type entry struct {
 	key   string
 	value string // JSON text
 	delta int
-	line  string // the text that it was parsed from, without the comma; may be empty
+	line  string // the text of the whole entry, without the comma; may be empty
+
+	// decoded is the value as a Go value. It is nil for a tombstone, and for an
+	// entry that was read from disk and has not been decoded.
+	decoded any
 }
 
 const tombstone = "null"
 
-func (e entry) deleted() bool { return e.value == tombstone }
+func (e *entry) deleted() bool { return e.value == tombstone }
 
 // size estimates the length of e's line.
-func (e entry) size() int { return len(e.key) + len(e.value) + len("[\"\",1,],\n") }
+func (e *entry) size() int { return len(e.key) + len(e.value) + len("[\"\",1,],\n") }
 
-func compareKey(e entry, key string) int { return strings.Compare(e.key, key) }
+// search returns the index of the first entry at or after key.
+func search(entries []entry, key string) int {
+	return sort.Search(len(entries), func(i int) bool { return entries[i].key >= key })
+}
+
+// countBefore is like search, but faster if the result is small.
+func countBefore(entries []entry, key string) int {
+	limit := 1
+	for limit <= len(entries) && entries[limit-1].key < key {
+		limit *= 2
+	}
+	return limit/2 + search(entries[limit/2:min(limit-1, len(entries))], key)
+}
+
+// pointInto makes e refer to line, a copy of its text without the comma, so that
+// it no longer keeps the text that it came from in memory.
+func (e *entry) pointInto(line string) {
+	e.line = line
+	e.value = line[len(line)-1-len(e.value) : len(line)-1]
+	if key := line[2 : 2+len(e.key)]; key == e.key { // otherwise it is escaped
+		e.key = key
+	}
+}
 
 // appendLine appends e's line. The last line of an array has no comma.
-func (e entry) appendLine(b []byte, last bool) []byte {
+func (e *entry) appendLine(b []byte, last bool) []byte {
 	b = append(b, e.line...)
 	if e.line == "" {
-		b, _ = jsontext.AppendQuote(append(b, '['), e.key) // fails only for invalid UTF-8, which Set refuses
-		b = strconv.AppendInt(append(b, ','), int64(e.delta), 10)
-		b = append(append(append(b, ','), e.value...), ']')
+		b = append(append(e.appendHead(b), e.value...), ']')
 	}
 	if !last {
 		b = append(b, ',')
 	}
 	return append(b, '\n')
+}
+
+// appendHead appends the part of e's line before the value.
+func (e *entry) appendHead(b []byte) []byte {
+	b, _ = jsontext.AppendQuote(append(b, '['), e.key) // fails only for invalid UTF-8, which Set refuses
+	b = strconv.AppendInt(append(b, ','), int64(e.delta), 10)
+	return append(b, ',')
+}
+
+// encode sets e's line and value from decoded, using buf as scratch space.
+func (e *entry) encode(buf *bytes.Buffer) error {
+	buf.Reset()
+	buf.Grow(1024)
+	head, _ := buf.Write(e.appendHead(buf.AvailableBuffer())) // never fails
+	if err := writeValue(buf, e.decoded); err != nil {
+		return err
+	}
+	buf.WriteByte(']')
+	e.line = buf.String()
+	e.value = e.line[head : len(e.line)-1]
+	return nil
+}
+
+// An Appender is a value that can encode itself faster than json.Marshal does.
+type Appender interface {
+	AppendJSON(text []byte) ([]byte, error)
+}
+
+// writeValue writes value as JSON.
+func writeValue(buf *bytes.Buffer, value any) (err error) {
+	text := buf.AvailableBuffer()
+	switch value := value.(type) { // most records need no reflection
+	case nil:
+		text = append(text, tombstone...)
+	case string:
+		text, err = jsontext.AppendQuote(text, value)
+	case Appender:
+		text, err = value.AppendJSON(text)
+	default:
+		return json.MarshalWrite(buf, value)
+	}
+	buf.Write(text)
+	return err
 }
 
 // parseLines splits text into entries. It leaves the values undecoded, because
@@ -110,13 +179,14 @@ func parseLine(line string) (e entry, err error) {
 func merge(out, newer, older []entry) []entry {
 	out = slices.Grow(out, len(newer)+len(older))
 	for _, e := range newer {
-		for len(older) > 0 && older[0].key < e.key {
-			out = append(out, older[0])
-			older = older[1:]
-		}
+		n := countBefore(older, e.key)
+		out = append(out, older[:n]...)
+		older = older[n:]
 		if len(older) > 0 && older[0].key == e.key {
-			e.delta += older[0].delta
-			e.line = ""
+			if older[0].delta != 0 {
+				e.delta += older[0].delta
+				e.line = ""
+			}
 			older = older[1:]
 		}
 		if !e.deleted() || e.delta != 0 {

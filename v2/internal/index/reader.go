@@ -24,7 +24,8 @@ func (e *CorruptError) Error() string {
 }
 
 // ReadFunc reads a range of an object. It returns fs.ErrNotExist if the object
-// is missing and io.EOF if it is too short.
+// is missing and io.EOF if it is too short. The next call may overwrite the
+// result.
 type ReadFunc func(object string, offset, size int64) ([]byte, error)
 
 // DecodeFunc converts the JSON value of a record to a Go value.
@@ -39,6 +40,7 @@ type Reader struct {
 	manifests cache[Segment]
 	lists     cache[block]
 	blocks    cache[entry]
+	written   *writtenCache
 }
 
 // NewReader returns a Reader with an empty cache.
@@ -48,6 +50,7 @@ func NewReader(read ReadFunc, decode DecodeFunc) *Reader {
 		manifests: newCache(8, parseList[Segment]),
 		lists:     newCache(4096, parseList[block]),
 		blocks:    newCache(512, func(text []byte) ([]entry, error) { return parseLines(string(text)) }),
+		written:   newWrittenCache(),
 	}
 }
 
@@ -62,26 +65,26 @@ type cache[T any] struct {
 const maxCacheBytes = 8 << 20
 
 type location struct {
-	object       string
-	offset, size int64
+	object string
+	Extent
 }
 
 func newCache[T any](size int, parse func([]byte) ([]T, error)) cache[T] {
 	total := new(int64)
-	lru, _ := simplelru.NewLRU(size, func(at location, _ []T) { *total -= at.size }) // fails only for a size below 1
+	lru, _ := simplelru.NewLRU(size, func(at location, _ []T) { *total -= at.Size }) // fails only for a size below 1
 	return cache[T]{lru, parse, total}
 }
 
 // add stores an extent that is not in the cache.
 func (c cache[T]) add(object string, x Extent, list []T) {
-	c.lru.Add(location{object, x.Offset, x.Size}, list)
+	c.lru.Add(location{object, x}, list)
 	for *c.bytes += x.Size; *c.bytes > maxCacheBytes && c.lru.Len() > 1; {
 		c.lru.RemoveOldest()
 	}
 }
 
 func (c cache[T]) get(read ReadFunc, object string, x Extent) ([]T, error) {
-	if list, ok := c.lru.Get(location{object, x.Offset, x.Size}); ok {
+	if list, ok := c.lru.Get(location{object, x}); ok {
 		return list, nil
 	}
 	list, err := c.load(read, object, x)
@@ -143,6 +146,11 @@ func (r *Reader) readSegment(s Segment) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.parseSegment(s, data)
+}
+
+// parseSegment checks and parses the content of a segment.
+func (r *Reader) parseSegment(s Segment, data []byte) ([]entry, error) {
 	var covered int64
 	fromData := func(_ string, offset, size int64) ([]byte, error) {
 		if size > s.Bytes-offset {

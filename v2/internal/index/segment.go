@@ -81,37 +81,48 @@ type Manifest struct {
 	Extent
 }
 
-// encodeSegment encodes entries, which must be sorted and not empty.
-func encodeSegment(name string, entries []entry, blockBytes int) (Segment, []byte) {
-	// Clone the keys: they point into the text of the merged segments.
+// encodeSegment encodes entries, which must be sorted and not empty. The result
+// takes them over.
+func encodeSegment(name string, entries []entry, blockBytes int) (*written, []byte) {
+	// Clone the keys of references: they point into the text of other segments.
 	s := Segment{Object: name, First: strings.Clone(entries[0].key), Last: strings.Clone(entries[len(entries)-1].key)}
+	w := &written{entries: entries, starts: []int{0}}
 	data := append(make([]byte, 0, sizeOf(entries)*17/16+256), segmentPrefix...)
-	var blocks []block
 	start := len(data)
 	before := 0
 	first := 0
-	for i, e := range entries {
+	for i := range entries {
+		e := &entries[i]
 		last := i == len(entries)-1
 		data = e.appendLine(data, last)
 		s.Live += e.delta
 		if last || len(data)-start >= blockBytes {
-			blocks = append(blocks, block{e.key, before, newFilter(entries[first : i+1]), extentOf(data, start)})
+			w.blocks = append(w.blocks, block{strings.Clone(e.key), before, newFilter(entries[first : i+1]), extentOf(data, start)})
 			start = len(data)
 			before = s.Live
 			first = i + 1
+			w.starts = append(w.starts, first)
 		}
 	}
-	data = append(append(data, segmentMiddle...), mustMarshal(blocks)...)
+	data = append(append(data, segmentMiddle...), mustMarshal(w.blocks)...)
 	s.Blocks = extentOf(data, start+len(segmentMiddle))
 	data = append(data, segmentSuffix...)
 	s.Bytes = int64(len(data))
 	s.Entries = len(entries)
-	return s, data
+	w.Segment = s
+	w.text = string(data)
+	lines := w.text[len(segmentPrefix):]
+	for i := range entries {
+		end := strings.IndexByte(lines, '\n')
+		entries[i].pointInto(strings.TrimSuffix(lines[:end], ","))
+		lines = lines[end+1:]
+	}
+	return w, data
 }
 
 func sizeOf(entries []entry) (size int) {
-	for _, e := range entries {
-		size += e.size()
+	for i := range entries {
+		size += entries[i].size()
 	}
 	return size
 }

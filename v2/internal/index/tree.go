@@ -8,8 +8,6 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tidwall/btree"
 )
 
@@ -31,8 +29,7 @@ type undoEntry struct {
 
 // buffered is an entry of the write buffer. It is immutable once encoded.
 type buffered struct {
-	entry       // value is empty until encode is called
-	decoded any // nil for a tombstone and for an entry that was read from disk
+	entry // value is empty until encode is called
 	setIn   int // number of the commit that set it; 0 if it was read from disk
 }
 
@@ -91,19 +88,23 @@ func (t *Tree) Get(key string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.decode(e)
+	value, err := t.decode(e)
+	if value != nil {
+		e.decoded = value // for as long as its block is cached
+	}
+	return value, err
 }
 
 func (t *Tree) valueOf(b *buffered) (any, error) {
-	if b.decoded != nil || b.value == "" {
+	if b.value == "" {
 		return b.decoded, nil
 	}
-	return t.decode(located{entry: b.entry})
+	return t.decode(located{entry: &b.entry})
 }
 
 func (t *Tree) decode(e located) (any, error) {
-	if e.deleted() {
-		return nil, nil
+	if e.decoded != nil || e.deleted() {
+		return e.decoded, nil
 	}
 	value, err := t.version.r.decode(e.key, []byte(e.value))
 	if err != nil {
@@ -133,7 +134,7 @@ func (t *Tree) Set(key string, value any, exists bool) {
 
 // put buffers a value and returns the entry that it replaces, or nil.
 func (t *Tree) put(key string, value any, delta int) *buffered {
-	b := &buffered{entry{key: key, delta: delta}, value, t.commits + 1}
+	b := &buffered{entry{key: key, delta: delta, decoded: value}, t.commits + 1}
 	old, ok := t.buffer.Set(key, b)
 	if ok {
 		b.delta += old.delta
@@ -150,7 +151,7 @@ func (t *Tree) delete(key string, delta int) *buffered {
 		delta += old.delta
 	}
 	if delta != 0 {
-		t.buffer.Set(key, &buffered{entry{key: key, delta: delta}, nil, t.commits + 1})
+		t.buffer.Set(key, &buffered{entry{key: key, delta: delta}, t.commits + 1})
 	}
 	return old
 }
@@ -257,7 +258,7 @@ func (t *Tree) encode(minAge int) (size, old int, err error) {
 	t.undo = t.undo[:0]
 	t.buffer.Scan(func(_ string, b *buffered) bool {
 		if b.value == "" {
-			b.value, err = encodeValue(&text, b.decoded)
+			err = b.encode(&text)
 		} else if b.setIn == 0 || t.commits-b.setIn >= minAge {
 			old += b.size()
 		}
@@ -265,29 +266,6 @@ func (t *Tree) encode(minAge int) (size, old int, err error) {
 		return err == nil
 	})
 	return size, old, err
-}
-
-// An Appender is a value that can encode itself faster than json.Marshal does.
-type Appender interface {
-	AppendJSON(text []byte) ([]byte, error)
-}
-
-// encodeValue returns value as JSON, using buf as scratch space.
-func encodeValue(buf *bytes.Buffer, value any) (string, error) {
-	buf.Reset()
-	buf.Grow(1024)
-	switch value := value.(type) { // most records need no reflection
-	case nil:
-		return tombstone, nil
-	case string:
-		text, err := jsontext.AppendQuote(buf.AvailableBuffer(), value)
-		return string(text), err
-	case Appender:
-		text, err := value.AppendJSON(buf.AvailableBuffer())
-		return string(text), err
-	}
-	err := json.MarshalWrite(buf, value)
-	return buf.String(), err
 }
 
 // AppendBuffer appends the write buffer as the elements of a JSON array, one

@@ -2,7 +2,6 @@ package index
 
 import (
 	"cmp"
-	"slices"
 	"sort"
 	"strings"
 )
@@ -59,25 +58,33 @@ type position struct {
 
 // seek returns the position of the first entry at or after from. It reads
 // nothing if the run has no segment that overlaps [from, to).
-func (v *version) seek(r run, from, to string) (p position, err error) {
-	p.segment = findSegment(r.segments, from)
-	if p.segment == len(r.segments) || r.segments[p.segment].First >= to {
-		return p, nil
+func (v *version) seek(r run, from, to string) (position, error) {
+	i := findSegment(r.segments, from)
+	if i == len(r.segments) || r.segments[i].First >= to {
+		return position{segment: i}, nil
 	}
+	return v.seekIn(r, i, from, inOneGroup(from, to))
+}
+
+// seekIn is like seek within one segment, which must not end before from. If
+// only the group of from matters, it may find no entry without reading a block.
+func (v *version) seekIn(r run, segment int, from string, oneGroup bool) (p position, err error) {
+	p.segment = segment
 	s := &r.segments[p.segment]
 	blocks, err := v.r.lists.get(v.r.read, s.Object, s.Blocks)
 	if err != nil {
 		return p, err
 	}
-	p.blocks = blocks[sort.Search(len(blocks)-1, func(i int) bool { return blocks[i].Last >= from }):]
-	if inOneGroup(from, to) && p.blocks[0].Filter.excludes(from) {
+	first := sort.Search(len(blocks)-1, func(i int) bool { return blocks[i].Last >= from })
+	p.blocks = blocks[first:]
+	if oneGroup && p.blocks[0].Filter.excludes(from) {
 		return p, nil
 	}
-	entries, err := v.r.blocks.get(v.r.read, s.Object, p.blocks[0].Extent)
+	entries, err := v.r.block(s, first, &blocks[first])
 	if err != nil {
 		return p, err
 	}
-	i, _ := slices.BinarySearchFunc(entries, from, compareKey)
+	i := search(entries, from)
 	if i == len(entries) {
 		return p, &CorruptError{s.Object, p.blocks[0].Offset, "block ends before its last key"}
 	}
@@ -91,9 +98,12 @@ func after(key string) string { return key + "\x00" }
 
 // located is an entry and the object that it was read from.
 type located struct {
-	entry
+	*entry
 	object string
 }
+
+// These stand for a key that no segment has, and for the end of a cursor.
+var absent, endOfRange = entry{value: tombstone}, entry{}
 
 // get returns the newest entry for key, or a tombstone if there is none.
 func (v *version) get(key string) (located, error) {
@@ -101,15 +111,19 @@ func (v *version) get(key string) (located, error) {
 		return located{}, err
 	}
 	for _, r := range v.runs {
-		p, err := v.seek(r, key, after(key))
+		i := findSegment(r.segments, key)
+		if i == len(r.segments) || r.segments[i].First > key {
+			continue
+		}
+		p, err := v.seekIn(r, i, key, true)
 		if err != nil {
 			return located{}, err
 		}
 		if len(p.entries) > 0 && p.entries[0].key == key {
-			return located{p.entries[0], r.segments[p.segment].Object}, nil
+			return located{&p.entries[0], r.segments[p.segment].Object}, nil
 		}
 	}
-	return located{entry: entry{value: tombstone}}, nil
+	return located{entry: &absent}, nil
 }
 
 // rank returns the number of live keys that are less than key.
@@ -180,6 +194,7 @@ func (v *version) remember(from, to string) {
 // step returns the newest entry of the next key, which may be a tombstone, and
 // the index of the oldest run that has that key.
 func (c *cursor) step() (e located, oldest int, err error) {
+	e.entry = &endOfRange
 	if c.positions == nil {
 		if err := c.v.load(); err != nil || c.from >= c.to {
 			return e, 0, err
@@ -195,7 +210,7 @@ func (c *cursor) step() (e located, oldest int, err error) {
 	least := c.to
 	for i := range c.positions {
 		if p := &c.positions[i]; len(p.entries) > 0 && p.entries[0].key < least {
-			e = located{p.entries[0], c.v.runs[i].segments[p.segment].Object}
+			e = located{&p.entries[0], c.v.runs[i].segments[p.segment].Object}
 			least = e.key
 		}
 	}
