@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/seam"
 	"example.com/holdfast/v2/internal/storetest"
 )
 
@@ -186,5 +187,18 @@ func TestAllocationsOfABatch(t *testing.T) {
 	t.Logf("%d allocations and %d bytes a message", objects, size)
 	if objects > mostObjects || size > mostBytes {
 		t.Errorf("want at most %d and %d", mostObjects, mostBytes)
+	}
+}
+
+// A handle does not read back the records that it has flushed. Only compactions
+// read, once for each segment that they replace.
+func TestFlushedRecordsAreNotReadBack(t *testing.T) {
+	const messages = 50
+	s, _ := storetest.New(t, storetest.Options(seam.Options{Index: storetest.AlwaysFlush}))
+	mustEnqueue(t, s, "mail", storetest.Smalls(messages)...)
+	mustClaim(t, s, "mail", queue.ClaimOptions{Max: messages})
+	stats := filestore.Of(s).Stats()
+	if stats.IndexObjects < 2 || stats.IndexReads >= stats.IndexObjects {
+		t.Errorf("%d reads for %d segments written, want fewer reads", stats.IndexReads, stats.IndexObjects)
 	}
 }

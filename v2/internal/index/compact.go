@@ -251,7 +251,9 @@ func (c *compaction) mergeInto(level []Segment, entries []entry, limit int) (out
 		out, err = c.write(entries)
 		return out, nil, err
 	}
-	var merged []entry // content of adjacent rewritten segments
+	r := c.tree.version.r
+	merged := r.merged // content of adjacent rewritten segments
+	defer func() { r.keepMerged(merged) }()
 	for i, s := range level {
 		n := len(entries) // how many belong to s
 		if i+1 < len(level) {

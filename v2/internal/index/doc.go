@@ -17,6 +17,9 @@
 //   - A scan skips a long stretch of tombstones, such as the consumed head of a
 //     queue, by binary search on those counts.
 //
+// A [Reader] keeps the segments that it wrote last, with their decoded values.
+// Lookups and scans use them. Compactions and [Tree.Check] always read the disk.
+//
 // A damaged or missing segment is a [*CorruptError]. It is never skipped,
 // because that would resurrect deleted records. It stops the compaction of its
 // level and the older ones, but no commit; see [Damage].

@@ -23,6 +23,7 @@ type fixture struct {
 	cfg                   Config
 	objects               map[string][]byte
 	names, reads, written int
+	decodes               int
 }
 
 func check(t testing.TB, err error) {
@@ -50,6 +51,7 @@ func (f *fixture) reader() *Reader {
 		}
 		return data[offset : offset+size], nil
 	}, func(_ string, text []byte) (value any, err error) {
+		f.decodes++
 		err = json.Unmarshal(text, &value)
 		return value, err
 	})
@@ -351,6 +353,10 @@ func TestCacheOfLargeRecordsIsBounded(t *testing.T) {
 		f.Set(strconv.Itoa(i), value, false)
 	}
 	f.commit(t)
+	if kept := f.version.r.written.bytes; kept > maxWrittenBytes || kept < maxWrittenBytes/2 {
+		t.Errorf("kept %d bytes of the written segments, want nearly %d", kept, maxWrittenBytes)
+	}
+	f.reopen(t)
 	readsOf := func(i int) int {
 		before := f.reads
 		_, err := f.Get(strconv.Itoa(i))

@@ -31,9 +31,9 @@ type ReadFunc func(object string, offset, size int64) ([]byte, error)
 // DecodeFunc converts the JSON value of a record to a Go value.
 type DecodeFunc func(key string, value []byte) (any, error)
 
-// Reader reads index objects through a cache of at most about 32 MiB. Objects are
-// immutable, so the cache stays valid across revisions. A Reader and the trees
-// that use it must be used by one goroutine at a time.
+// Reader reads index objects through a cache of at most about 50 MiB. Objects
+// are immutable, so the cache stays valid across revisions. A Reader and the
+// trees that use it must be used by one goroutine at a time.
 type Reader struct {
 	read      ReadFunc
 	decode    DecodeFunc
@@ -41,6 +41,7 @@ type Reader struct {
 	lists     cache[block]
 	blocks    cache[entry]
 	written   *writtenCache
+	merged    []entry // empty; compactions reuse its memory
 }
 
 // NewReader returns a Reader with an empty cache.
@@ -51,6 +52,18 @@ func NewReader(read ReadFunc, decode DecodeFunc) *Reader {
 		lists:     newCache(4096, parseList[block]),
 		blocks:    newCache(512, func(text []byte) ([]entry, error) { return parseLines(string(text)) }),
 		written:   newWrittenCache(),
+	}
+}
+
+// maxMerged limits the entries whose memory a Reader keeps for the next merge.
+const maxMerged = 1 << 15
+
+// keepMerged keeps the memory of list for the next merge, unless it is large.
+func (r *Reader) keepMerged(list []entry) {
+	r.merged = nil
+	if cap(list) <= maxMerged {
+		clear(list[:cap(list)])
+		r.merged = list[:0]
 	}
 }
 

@@ -29,8 +29,8 @@ type undoEntry struct {
 
 // buffered is an entry of the write buffer. It is immutable once encoded.
 type buffered struct {
-	entry // value is empty until encode is called
-	setIn   int // number of the commit that set it; 0 if it was read from disk
+	entry     // value is empty until encode is called
+	setIn int // number of the commit that set it; 0 if it was read from disk
 }
 
 // New returns an empty tree.
@@ -79,7 +79,8 @@ func (t *Tree) CloneWith(r *Reader) *Tree {
 	return &Tree{buffer: t.buffer.Copy(), version: &version{r: r, levels: t.version.levels}, commits: t.commits}
 }
 
-// Get returns the value of key, or nil if there is none.
+// Get returns the value of key, or nil if there is none. Other calls may return
+// the same value, so the caller must not modify it.
 func (t *Tree) Get(key string) (any, error) {
 	if b, ok := t.buffer.Get(key); ok {
 		return t.valueOf(b)

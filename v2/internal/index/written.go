@@ -13,8 +13,9 @@ type written struct {
 	starts  []int // index of each block's first entry; has one extra element
 }
 
-// maxWrittenBytes limits the text of the segments in a writtenCache.
-var maxWrittenBytes int64 = 4 << 20
+// maxWrittenBytes limits the text of the segments in a writtenCache. Their
+// entries and decoded values take about twice as much again.
+const maxWrittenBytes = 4 << 20
 
 // writtenCache holds the segments that were written or used last. It is filled
 // before the commit. If that fails, no state refers to the new segments, and
@@ -39,7 +40,7 @@ func (c *writtenCache) add(w *written) {
 	}
 }
 
-// get returns the segment that s refers to, or nil.
+// get returns the segment with the name and checksum of s, or nil.
 func (c *writtenCache) get(s *Segment) *written {
 	if w, ok := c.lru.Get(s.Object); ok && w.Blocks == s.Blocks {
 		return w
@@ -56,11 +57,12 @@ func (r *Reader) block(s *Segment, i int, b *block) ([]entry, error) {
 }
 
 // takeSegment is like readSegment for a segment that is being replaced. It reads
-// the object even if it is cached, so that a compaction finds any damage. Either
-// way the segment leaves the cache.
+// the object even if it is cached, so that a compaction finds any damage. The
+// written form leaves the cache, so that reads then report that damage too.
 func (r *Reader) takeSegment(s Segment) ([]entry, error) {
 	w := r.written.get(&s)
 	r.written.lru.Remove(s.Object)
+	r.lists.lru.Remove(location{s.Object, s.Blocks})
 	data, err := readRange(r.read, s.Object, 0, s.Bytes)
 	if err != nil {
 		return nil, err
