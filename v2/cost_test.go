@@ -124,7 +124,7 @@ func TestAllocationsOfAMessage(t *testing.T) {
 	if testrun.RaceDetector() {
 		t.Skip("the race detector allocates too")
 	}
-	const most = 525
+	const most = 505
 	for _, pending := range []int{0, 200} {
 		t.Run(fmt.Sprint(pending, " pending"), func(t *testing.T) {
 			s, _ := storetest.New(t, nil)
@@ -154,7 +154,7 @@ func TestAllocationsOfAMessage(t *testing.T) {
 func TestAllocationsOfABatch(t *testing.T) {
 	storetest.SkipUnderRace(t)
 	const callers, rounds = 64, 5
-	const mostObjects, mostBytes = 132, 15_500 // the simulated disk allocates about 7,000 of these bytes
+	const mostObjects, mostBytes = 129, 15_500 // the simulated disk allocates about 7,000 of these bytes
 	ctx, d := t.Context(), storetest.NewDisk()
 	s, err := holdfast.Create(ctx, simDir, storetest.SimOptions(d.Process()))
 	mustDo(t, err)
