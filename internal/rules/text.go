@@ -40,5 +40,5 @@ func CutError(s string) string {
 	for !utf8.RuneStart(s[most]) {
 		most--
 	}
-	return s[:most]
+	return strings.Clone(s[:most]) // a cached record must not keep all of s in memory
 }
