@@ -5,7 +5,15 @@ local NO_GROUP = {
   Priority = 0, HeldUntil = 0, Expires = 0, Pauses = NO_PAUSES,
 }
 
+local function copyGroup(g)
+  return {
+    Turn = g.Turn, Paused = g.Paused, Pause = g.Pause, Window = g.Window, Pending = g.Pending, Ready = g.Ready,
+    Processing = g.Processing, Priority = g.Priority, HeldUntil = g.HeldUntil, Expires = g.Expires, Pauses = g.Pauses,
+  }
+end
+
 local groupRecord = {
+  cached = true,
   encode = function(g)
     return {
       g.Turn, g.Paused, g.Pause.At, g.Pause.Until, g.Window, g.Pending, g.Ready, g.Processing, g.Priority, g.HeldUntil, g.Expires,
@@ -55,65 +63,76 @@ function Queue:resolveGroup(e)
   return g
 end
 
-local function addToGroup(g, name, s, n)
-  for _, m in ipairs(messages(s)) do
-    if (meta(m).Group or '') == name then
-      local count = m.State == 'processing' and 'Processing' or 'Pending'
-      g[count] = g[count] + n
-      if m.State == 'ready' then g.Ready = g.Ready + n end
-    end
-  end
+local function groupOf(m)
+  return m and (m.Meta and m.Meta.Group or '')
 end
 
+-- addToGroup adds n to the counts of m in g, if m is a message of that group. It
+-- returns whether it has changed Ready.
+local function addToGroup(g, name, m, n)
+  if groupOf(m) ~= name then return false end
+  local count = m.State == 'processing' and 'Processing' or 'Pending'
+  g[count] = g[count] + n
+  if m.State == 'ready' then g.Ready = g.Ready + n end
+  return m.State == 'ready'
+end
+
+-- countInGroup updates a group's counts and priority after the slot old was
+-- replaced with s. Only the front message of a slot can be ready.
 function Queue:countInGroup(name, old, s)
-  local g = with(name == '' and NO_GROUP or self:group(name), {})
+  local g = copyGroup(name == '' and NO_GROUP or self:group(name))
   local before = g.Pending + g.Processing
-  addToGroup(g, name, old, -1)
-  addToGroup(g, name, s, 1)
-  if name ~= '' then
-    if before == 0 then g.Turn = self:newTurn() end
-    self:putGroup(name, g)
-  elseif g.Pending + g.Processing > 0 and g.Pending + g.Processing == self:ungroupedCount() then
-    self:takeTurn('')
+  local left, joined = addToGroup(g, name, old.front, -1), addToGroup(g, name, s.front, 1)
+  if old.Claimed then addToGroup(g, name, old.Pending, -1) end
+  if s.Claimed then addToGroup(g, name, s.Pending, 1) end
+  if name == '' then
+    if g.Pending + g.Processing > 0 and g.Pending + g.Processing == self:ungroupedCount() then self:takeTurn('') end
+    return
   end
+  if before == 0 then g.Turn = self:newTurn() end
+  -- The priority is the highest of the ready messages. It can fall only if one
+  -- has left, and not below 0.
+  if left and g.Priority > 0 then
+    g.Priority = g.Ready > 0 and select(2, self:resolve(self:firstMember(name))).Meta.Priority or 0
+  elseif joined then
+    g.Priority = max(g.Priority, s.front.Meta.Priority or 0)
+  end
+  self:putGroup(name, g)
 end
 
 function Queue:countInGroups(old, s)
-  local seen = {}
-  for _, slot in ipairs({old, s}) do
-    for _, m in ipairs(messages(slot)) do
-      local name = meta(m).Group or ''
-      if not seen[name] then self:countInGroup(name, old, s) end
-      seen[name] = true
-    end
-  end
+  local a, b = groupOf(old.front), groupOf(old.Claimed and old.Pending)
+  local c, d = groupOf(s.front), groupOf(s.Claimed and s.Pending)
+  if a then self:countInGroup(a, old, s) end
+  if b and b ~= a then self:countInGroup(b, old, s) end
+  if c and c ~= a and c ~= b then self:countInGroup(c, old, s) end
+  if d and d ~= a and d ~= b and d ~= c then self:countInGroup(d, old, s) end
 end
 
+-- putGroup derives the other fields of g and stores it. g is the group as it is
+-- stored, or a changed copy that the caller no longer uses.
 function Queue:putGroup(name, g)
-  local limit, windowEnd = self:groupLimit(), 0
-  g = with(g, {Priority = 0, Expires = 0})
+  local old, limit, windowEnd = self:group(name), self:groupLimit(), 0
+  if g == old then g = copyGroup(g) end
   if tx.pauseEnd(g.Pause) then
     self:reviewIfSetBack(g.Pause.At, g.Pause.Until - g.Pause.At)
   else
     g.Pause = NO_PAUSE
   end
-  local untimed = tx.endless(g) and g.Pauses.Since == 0
+  local untimed = g.Pauses.Since == 0 and tx.endless(g)
   if untimed then g.Pauses = {Since = max(1, g.Pause.At), RenewedUntil = 0} end
-  local window = tx.currentWindow(limit, g.Window)
+  local window = g.Window and tx.currentWindow(limit, g.Window) or NONE
   if window[1] then
     windowEnd = window[#window].At + limit.Per
     self:reviewIfSetBack(window[#window].At, limit.Per)
   else
     g.Window = false
   end
-  if g.Ready > 0 then
+  if g.Ready > 0 and (untimed or g.Pauses.Since ~= 0 and old.Ready == 0) then
     local _, m = self:resolve(self:firstMember(name))
-    g.Priority = m.Meta.Priority or 0
-    if untimed or g.Pauses.Since ~= 0 and self:group(name).Ready == 0 then
-      g.Pauses = with(g.Pauses, {Since = max(g.Pauses.Since, min(tx.now, max(m.EnqueuedAt, m.NotBefore)))})
-    end
+    g.Pauses = with(g.Pauses, {Since = max(g.Pauses.Since, min(tx.now, max(m.EnqueuedAt, m.NotBefore)))})
   end
-  g.HeldUntil = self:heldUntil(g)
+  g.HeldUntil, g.Expires = self:heldUntil(g), 0
   if g.Pending + g.Processing == 0 and not g.Paused then
     g.Expires = max(g.Pause.Until, windowEnd)
     if g.Expires == 0 then g = NO_GROUP end
@@ -127,6 +146,7 @@ local function held(g)
 end
 
 local function sameGroup(a, b)
+  if a.Turn ~= b.Turn or a.Pending ~= b.Pending or a.Processing ~= b.Processing then return false end
   local x, y = groupRecord.encode(a), groupRecord.encode(b)
   for i = 1, #x do
     if x[i] ~= y[i] then return false end

@@ -26,28 +26,54 @@ end
 
 local Index = {}
 Index.__index = Index
-local indexes -- by prefix
 
--- A stored member never leaves removed. If it comes back it is in added too, so
--- a scan needs to skip it only once. The list part holds the additions in order.
+-- An Index outlives its run, but what it has read and buffered does not.
+local indexes, indexCount = {}, 0 -- by prefix
+local active = {} -- the indexes that have state of the current run
+
 local function index(prefix)
   local x = indexes[prefix]
   if not x then
-    x = setmetatable({nil, prefix = prefix, added = {}, removed = {}, sorted = false}, Index)
-    indexes[prefix] = x
+    x = setmetatable({prefix = prefix, changes = NONE, sorted = false, ranges = false, countedTo = false}, Index)
+    indexes[prefix], indexCount = x, indexCount + 1
   end
   return x
 end
 
+-- activate must precede any other change of x.
+local function activate(x)
+  if x.changes == NONE and not x.sorted and not x.countedTo then active[#active + 1] = x end
+end
+
+local function resetIndexes()
+  for i = #active, 1, -1 do
+    local x = active[i]
+    x.changes, x.sorted, x.ranges, x.countedTo = NONE, false, false, false
+    active[i] = nil
+  end
+end
+
+-- The table changes lists members in the order of their first change, and maps
+-- each to a state. A stored member that comes back is restored and not unchanged,
+-- so that a scan of the stored members needs to skip it only once.
+local AFTER_ADD = {unchanged = 'added', added = 'added', removed = 'restored', restored = 'restored'}
+local AFTER_REMOVE = {unchanged = 'removed', added = 'unchanged', removed = 'removed', restored = 'removed'}
+
 local function buffer(x, member, present)
-  if present then
-    x.added[member], x[#x + 1] = true, member
-    if x.sorted then table.insert(x.sorted, search(x.sorted, member), member) end
-  elseif x.added[member] then
-    x.added[member] = nil
-    if x.sorted then table.remove(x.sorted, search(x.sorted, member)) end
+  local changes = x.changes
+  local old = changes[member]
+  local new = (present and AFTER_ADD or AFTER_REMOVE)[old or 'unchanged']
+  if changes == NONE then
+    activate(x)
+    x.changes = {member, [member] = new}
   else
-    x.removed[member] = true
+    changes[member] = new
+    if not old then changes[#changes + 1] = member end
+  end
+  if x.sorted and present then
+    table.insert(x.sorted, search(x.sorted, member), member)
+  elseif x.sorted and (old == 'added' or old == 'restored') then
+    table.remove(x.sorted, search(x.sorted, member))
   end
   if x.countedTo and less(member, x.countedTo) then x.counted = x.counted + (present and 1 or -1) end
 end
@@ -63,12 +89,12 @@ end
 function Index:count(to)
   if self.countedTo ~= to then
     local n = redis.call('ZLEXCOUNT', INDEX, '[' .. self.prefix, '(' .. self.prefix .. to)
-    for member in pairs(self.added) do
-      if less(member, to) then n = n + 1 end
+    for _, member in ipairs(self.changes) do
+      local state = less(member, to) and self.changes[member]
+      if state == 'added' then n = n + 1 end
+      if state == 'removed' then n = n - 1 end
     end
-    for member in pairs(self.removed) do
-      if less(member, to) then n = n - 1 end
-    end
+    activate(self)
     self.countedTo, self.counted = to, n
   end
   return self.counted
@@ -90,7 +116,8 @@ function Index:stored(from, to, limit)
     end
     if not range[i] then break end
     spend(1)
-    if not self.removed[range[i]] then
+    local state = self.changes[range[i]]
+    if state ~= 'removed' and state ~= 'restored' then
       list[#list + 1] = range[i]
     elseif i == range.first then
       range.first = i + 1
@@ -108,12 +135,12 @@ end
 -- sortAdded returns the added members in order.
 function Index:sortAdded()
   -- Members are mostly added in order, which needs one comparison each.
-  local sorted, seen, ordered = {}, {}, true
-  for _, member in ipairs(self) do
-    if self.added[member] and not seen[member] then
-      local n = #sorted
+  local changes, sorted, ordered = self.changes, {}, true
+  for i = 1, #changes do
+    local member, n = changes[i], #sorted
+    if changes[member] == 'added' or changes[member] == 'restored' then
       ordered = ordered and (n == 0 or less(sorted[n], member))
-      sorted[n + 1], seen[member] = member, true
+      sorted[n + 1] = member
     end
   end
   if not ordered then table.sort(sorted, less) end
@@ -123,7 +150,8 @@ end
 -- entries returns the first limit entries in [from, to).
 function Index:entries(from, to, limit)
   if not self.sorted then
-    self.sorted, self.ranges = self[1] and self:sortAdded() or {}, {}
+    activate(self)
+    self.sorted, self.ranges = self:sortAdded(), {}
   end
   local list, stored, added = {nil}, self:stored(from, to, limit), self.sorted
   local i, j = 1, search(added, from)
@@ -151,14 +179,16 @@ end
 
 -- indexChanges returns the arguments of ZADD and of ZREM.
 local function indexChanges()
-  local add, remove = newList(8), {nil, nil, nil, nil}
-  for prefix, x in next, indexes do
-    local added, removed = x.added, x.removed
-    for member in next, added do
-      if not removed[member] then append(add, '0', prefix .. member) end
-    end
-    for member in next, removed do
-      if not added[member] then remove[#remove + 1] = prefix .. member end
+  local add, remove, n = newList(min(2 * #active, 32)), {nil, nil, nil, nil}, 0
+  for i = 1, #active do
+    local prefix, changes = active[i].prefix, active[i].changes
+    for j = 1, #changes do
+      local member = changes[j]
+      if changes[member] == 'added' then
+        add[n + 1], add[n + 2], n = '0', prefix .. member, n + 2
+      elseif changes[member] == 'removed' then
+        remove[#remove + 1] = prefix .. member
+      end
     end
   end
   return add, remove

@@ -38,6 +38,7 @@ end
 -- A limit has the fields Concurrency, Rate and Per. A queue's own is its Settings.
 function Queue:groupLimit()
   local s = self.Settings
+  if not (s.GroupConcurrency or s.GroupRate or s.GroupPer) then return NONE end
   return {Concurrency = s.GroupConcurrency, Rate = s.GroupRate, Per = s.GroupPer}
 end
 

@@ -65,14 +65,12 @@ local function selected(s, generation)
   return list
 end
 
--- accountMeta and addMetaKeys continue account and addIndexKeys.
-function Queue:accountMeta(s, sign)
+-- accountMeta and addMetaKeys continue countMessage and addIndexKeys.
+function Queue:accountMeta(m, sign)
   self.Extended = true
-  for _, m in ipairs(selected(s, '')) do
-    if tx.waiting(m) then self.Counts.waiting = self.Counts.waiting + sign end
-    if tx.expiring(m) then self.Counts.expiring = self.Counts.expiring + sign end
-    if meta(m).Group then self.Counts.grouped = self.Counts.grouped + sign end
-  end
+  if tx.waiting(m) then self.Counts.waiting = self.Counts.waiting + sign end
+  if tx.expiring(m) then self.Counts.expiring = self.Counts.expiring + sign end
+  if m.Meta.Group then self.Counts.grouped = self.Counts.grouped + sign end
 end
 
 function Queue:addMetaKeys(keys, m, seq)

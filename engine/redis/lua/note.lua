@@ -55,6 +55,7 @@ end
 function Queue:putNote(name, n)
   if n.Result then spend(#n.Result / 1024) end
   local old = self:storedNote(name)
+  if old == n then return end
   self.Counts.retainedBytes = self.Counts.retainedBytes + tx.retainedBytes(n) - tx.retainedBytes(old)
   local before, now = self:finishedKeys(name, old), self:finishedKeys(name, n)
   for i = 1, #before, 2 do before[i]:set(before[i + 1], false) end

@@ -75,9 +75,10 @@ local function messages(s)
 end
 
 -- Each kind of record converts to and from an array. decode raises an error
--- for an array that the transitions could not use.
+-- for an array that the transitions could not use. tables.lua explains cached.
 
 local slotRecord = {
+  cached = true,
   encode = function(s) return {encodeMessage(s.Pending), encodeMessage(s.Claimed)} end,
   decode = function(a)
     assert(a[1] or a[2])
@@ -98,6 +99,7 @@ local NO_PAUSE = {At = 0, Until = 0}
 local NO_PAUSES = {Since = 0, RenewedUntil = 0}
 
 local queueRecord = {
+  cached = true,
   encode = checkTable,
   decode = function(a)
     local extra = #checkTable(a) - #EMPTY_QUEUE
@@ -113,6 +115,7 @@ local function encodeQueue(q)
     c.Enqueued, c.Superseded, c.Claimed, c.Completed, c.Retried, c.Released,
     c.Reaped, c.Failed, c.Reprocessed, c.Cleared, c.Purged, c.Damaged,
     q.WaitingSince, n.bytes, n.failedBytes,
+    unpack(NONE, 1, q.Extended and 16 or 0), -- space for the other elements
   }
   if q.Extended or c.Cancelled > 0 then
     a[28], a[29], a[30], a[31], a[32], a[33] = c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window

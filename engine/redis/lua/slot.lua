@@ -6,7 +6,7 @@ function tx.queue(name)
   if not q then
     local record = get(queueRecord, 'queue ' .. name)
     q, lastQueues[name] = lastQueues[name], nil
-    if not q or q.stored ~= record or q.Extended then
+    if not q or q.stored ~= record then
       q = setmetatable(decodeQueue(record or EMPTY_QUEUE), Queue)
       q.name, q.stored = name, record
     end
@@ -124,9 +124,11 @@ function Queue:putSlot(id, old, s)
   if key ~= '' and key ~= before then self:updateHead(key) end
 end
 
-local function countMessage(counts, m, sign)
+local function countMessage(q, m, sign)
+  local counts = q.Counts
   counts[m.State] = counts[m.State] + sign
   counts.bytes = counts.bytes + sign * m.Size
+  if m.Meta then q:accountMeta(m, sign) end
 end
 
 -- account adds (sign 1) or removes (-1) the counts of s, and those of its index
@@ -135,9 +137,8 @@ local function account(q, s, keys, kept, sign)
   for i = 1, #keys, 2 do
     if not contains(kept, keys[i], keys[i + 1]) then keys[i]:set(keys[i + 1], sign > 0) end
   end
-  if s.Claimed then countMessage(q.Counts, s.Claimed, sign) end
-  if s.Pending then countMessage(q.Counts, s.Pending, sign) end
-  if s.front.Meta or s.Pending and s.Pending.Meta then q:accountMeta(s, sign) end
+  if s.Claimed then countMessage(q, s.Claimed, sign) end
+  if s.Pending then countMessage(q, s.Pending, sign) end
 end
 
 -- writeSlot stores s as it is, and updates the indexes and counts.

@@ -80,11 +80,13 @@ return function(keys, args)
   }, inherit)
   if args[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(args[3]) end
   work, undo, undoTop = 0, newList(64), 0
-  indexes, stored, written, kinds, newPayloads = {}, {}, {}, {}, {}
+  stored, written, kinds, newPayloads = {}, {}, {}, {}
+  trimCaches() -- a run that raised an error has not done this
 
   local reply = once(run, attach)
 
   -- A large run must not hold its memory until the next one.
-  tx, undo, indexes, stored, written, kinds, newPayloads = nil, nil, nil, nil, nil, nil, nil
+  tx, undo, stored, written, kinds, newPayloads = nil, nil, nil, nil, nil, nil
+  trimCaches()
   return reply
 end

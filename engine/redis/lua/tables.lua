@@ -14,15 +14,32 @@ local function decodeWith(kind, data)
   return kind.decode(cmsgpack.unpack(data))
 end
 
--- Nearly every run reads the header and a queue that the previous commit wrote. A
--- library keeps those, and skips decoding while the server has the same bytes.
-local lastData, lastRecords = NONE, NONE -- by key
-local lastQueues = {} -- the working copies of that commit's last operation, by name
+-- A run mostly reads records that recent commits wrote. A library keeps those of
+-- the kinds that are marked as cached, and skips decoding while the server has the
+-- same bytes. So an entry cannot be stale. Reads, such as Verify, always decode.
+local MAX_CACHED, MAX_CACHED_BYTES = 256, 1024 -- records or indexes; size of a record
+local lastData, lastRecords, lastCount = {}, {}, 0 -- by key
+local lastQueues = {} -- the working copies of the last commit's last operation, by name
 local lastQueueKey = 'queue ' -- begin fetches this record along with the header
 
+local function remember(key, data, record)
+  if not lastData[key] then lastCount = lastCount + 1 end
+  lastData[key], lastRecords[key] = data, record
+end
+
+-- trimCaches runs between two runs. A cached slot refers to its indexes, so both
+-- caches are emptied together.
+local function trimCaches()
+  resetIndexes()
+  if lastCount > MAX_CACHED or indexCount > MAX_CACHED then
+    lastData, lastRecords, lastCount, indexes, indexCount, active = {}, {}, 0, {}, 0, {}
+  end
+end
+
 local function decode(kind, key, data)
-  if data and lastData[key] == data then
-    lastData[key] = nil -- this run may change the record and then fail
+  if data and lastData[key] == data and tx.writing then
+    -- Other records are immutable, but this run may change the header and then fail.
+    if key == 'header' then lastData[key] = true end
     return lastRecords[key]
   end
   local ok, record = pcall(decodeWith, kind, data)
@@ -135,14 +152,14 @@ end
 -- everything that can fail comes before the first write.
 function tx.commit()
   local h, put, delete, putPayloads, deletePayloads = tx.header, newList(8), {}, {nil, nil}, {}
-  lastData, lastRecords = {header = false}, {header = h}
   lastQueues = tx.queues or {}
   for key, record in next, written do
     if record then
       local kind = kinds[key]
       local data = cmsgpack.pack(kind.encode(record))
       append(put, key, data)
-      if kind == queueRecord then lastData[key], lastRecords[key], lastQueueKey = data, record, key end
+      if kind.cached and #data <= MAX_CACHED_BYTES and lastCount <= MAX_CACHED then remember(key, data, record) end
+      if kind == queueRecord then lastQueueKey = key end
       if not stored[key] then h.Records = h.Records + 1 end
     elseif stored[key] then
       delete[#delete + 1] = key
@@ -154,7 +171,7 @@ function tx.commit()
   local add, remove = indexChanges()
   h.Revision, h.Records = h.Revision + 1, h.Records - #delete
   h.Entries, h.Payloads = h.Entries + #add / 2 - #remove, h.Payloads + #putPayloads / 2 - #deletePayloads
-  lastData.header = cmsgpack.pack(h)
+  remember('header', cmsgpack.pack(h), h)
   append(put, 'header', lastData.header)
   if tx.format ~= FORMAT then append(put, 'format', FORMAT) end -- creates or upgrades the store
 

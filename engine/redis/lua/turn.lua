@@ -1,8 +1,10 @@
 local MAX_REFRESH = 64
 
 function Queue:newTurn()
-  self.Groups = with(self.Groups, {LastTurn = increment(self.Groups.LastTurn, 'the turn number')})
-  return self.Groups.LastTurn
+  local old = self.Groups
+  local turn = increment(old.LastTurn, 'the turn number')
+  self.Groups = {LastTurn = turn, UngroupedTurn = old.UngroupedTurn, Review = old.Review, ReviewBefore = old.ReviewBefore}
+  return turn
 end
 
 function Queue:takeTurn(name)
@@ -10,8 +12,9 @@ function Queue:takeTurn(name)
     self.Groups = with(self.Groups, {UngroupedTurn = self.Groups.LastTurn})
     return
   end
-  local g = self:group(name)
-  self:putGroup(name, with(g, {Turn = self:newTurn(), Window = tx.countedWindow(self:groupLimit(), g.Window)}))
+  local g = copyGroup(self:group(name))
+  g.Turn, g.Window = self:newTurn(), tx.countedWindow(self:groupLimit(), g.Window)
+  self:putGroup(name, g)
 end
 
 function Queue:ungroupedCount()

@@ -4,7 +4,7 @@
 --
 -- As a function library, these files run once and serve many runs and stores. So
 -- keep the state of a run in tx, or in a variable that store.lua resets. Only the
--- caches of tables.lua and keys.lua outlive a run.
+-- caches of index.lua, tables.lua and keys.lua outlive a run.
 --
 -- For EVAL, link.go leaves out the functions that a call never names. So call only
 -- those in the table calls by a computed name, call a method as x:name(), and quote
