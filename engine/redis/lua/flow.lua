@@ -1,5 +1,5 @@
 function tx.waiting(m)
-  return (meta(m).LiveChildren or 0) > 0 and m.Attempts == 0
+  return m.Attempts == 0 and (meta(m).LiveChildren or 0) > 0
 end
 
 function tx.isRoot(x)
@@ -113,6 +113,7 @@ end
 
 function Queue:cancelDoomed(message)
   local owner = self:uniqueOwner(message.Unique)
+  if not owner and not self:slot(message.ID).front then return end
   for _, id in ipairs(owner and {owner.ID, message.ID} or {message.ID}) do
     for _, m in ipairs(messages(self:slot(id))) do
       if tx.cancelPending(m) then tx.cancelWithAncestors({Queue = self.name, ID = id, Generation = m.Generation}) end

@@ -112,7 +112,7 @@ end
 -- putGroup derives the other fields of g and stores it. g is the group as it is
 -- stored, or a changed copy that the caller no longer uses.
 function Queue:putGroup(name, g)
-  local old, limit, windowEnd = self:group(name), self:groupLimit(), 0
+  local old, windowEnd = self:group(name), 0
   if g == old then g = copyGroup(g) end
   if tx.pauseEnd(g.Pause) then
     self:reviewIfSetBack(g.Pause.At, g.Pause.Until - g.Pause.At)
@@ -121,7 +121,8 @@ function Queue:putGroup(name, g)
   end
   local untimed = g.Pauses.Since == 0 and tx.endless(g)
   if untimed then g.Pauses = {Since = max(1, g.Pause.At), RenewedUntil = 0} end
-  local window = g.Window and tx.currentWindow(limit, g.Window) or NONE
+  local limit = g.Window and self:groupLimit()
+  local window = limit and tx.currentWindow(limit, g.Window) or NONE
   if window[1] then
     windowEnd = window[#window].At + limit.Per
     self:reviewIfSetBack(window[#window].At, limit.Per)
@@ -156,9 +157,10 @@ end
 
 -- writeGroup stores g as it is, or deletes the group if g is NO_GROUP.
 function Queue:writeGroup(name, g)
-  local old = self:group(name)
+  local key = 'group ' .. self.name .. ' ' .. name
+  local old = get(groupRecord, key) or NO_GROUP
   if sameGroup(old, g) then return end
-  set(groupRecord, 'group ' .. self.name .. ' ' .. name, g ~= NO_GROUP and g)
+  set(groupRecord, key, g ~= NO_GROUP and g)
   if old == NO_GROUP or g == NO_GROUP then self:index('group'):set(name .. '\t', g ~= NO_GROUP) end
   local oldIndex, oldMember = self:groupIndexKey(name, old)
   local x, member = self:groupIndexKey(name, g)
@@ -184,6 +186,7 @@ function Queue:groupAllowance(g)
 end
 
 function Queue:heldUntil(g)
+  if not g.Paused and g.Pause.Until == 0 and self:groupLimit() == NONE then return 0 end
   local allowed, refill = self:groupAllowance(g)
   if g.Paused or allowed == 0 and not refill then return INDEFINITELY end
   return max(tx.pauseEnd(g.Pause) or 0, min(refill or 0, MAX_MILLIS))

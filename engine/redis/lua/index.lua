@@ -29,27 +29,31 @@ Index.__index = Index
 
 -- An Index outlives its run, but what it has read and buffered does not.
 local indexes, indexCount = {}, 0 -- by prefix
-local active = {} -- the indexes that have state of the current run
+local active = {} -- the indexes that the current run has read or changed
 
 local function index(prefix)
   local x = indexes[prefix]
   if not x then
-    x = setmetatable({prefix = prefix, changes = NONE, sorted = false, ranges = false, countedTo = false}, Index)
+    x = setmetatable({prefix = prefix, changes = {nil, _ = nil}, active = false, sorted = false, countedTo = false}, Index)
     indexes[prefix], indexCount = x, indexCount + 1
   end
   return x
 end
 
--- activate must precede any other change of x.
 local function activate(x)
-  if x.changes == NONE and not x.sorted and not x.countedTo then active[#active + 1] = x end
+  x.active, active[#active + 1] = true, x
 end
 
 local function resetIndexes()
   for i = #active, 1, -1 do
     local x = active[i]
-    x.changes, x.sorted, x.ranges, x.countedTo = NONE, false, false, false
-    active[i] = nil
+    local changes = x.changes
+    for j = #changes, 1, -1 do
+      changes[changes[j]] = nil
+      changes[j] = nil
+    end
+    if x.sorted or x.countedTo then x.sorted, x.ranges, x.countedTo = false, nil, false end
+    x.active, active[i] = false, nil
   end
 end
 
@@ -60,20 +64,14 @@ local AFTER_ADD = {unchanged = 'added', added = 'added', removed = 'restored', r
 local AFTER_REMOVE = {unchanged = 'removed', added = 'unchanged', removed = 'removed', restored = 'removed'}
 
 local function buffer(x, member, present)
-  local changes = x.changes
+  local changes, sorted = x.changes, x.sorted
   local old = changes[member]
-  local new = (present and AFTER_ADD or AFTER_REMOVE)[old or 'unchanged']
-  if changes == NONE then
-    activate(x)
-    x.changes = {member, [member] = new}
-  else
-    changes[member] = new
-    if not old then changes[#changes + 1] = member end
-  end
-  if x.sorted and present then
-    table.insert(x.sorted, search(x.sorted, member), member)
-  elseif x.sorted and (old == 'added' or old == 'restored') then
-    table.remove(x.sorted, search(x.sorted, member))
+  if not old then changes[#changes + 1] = member end
+  changes[member] = (present and AFTER_ADD or AFTER_REMOVE)[old or 'unchanged']
+  if sorted and present then
+    table.insert(sorted, search(sorted, member), member)
+  elseif sorted and (old == 'added' or old == 'restored') then
+    table.remove(sorted, search(sorted, member))
   end
   if x.countedTo and less(member, x.countedTo) then x.counted = x.counted + (present and 1 or -1) end
 end
@@ -81,6 +79,7 @@ end
 -- set adds a member that is absent, or removes one that is present.
 function Index:set(member, present)
   work = work + 1
+  if not self.active then activate(self) end
   buffer(self, member, present)
   onRollback(buffer, self, member, not present)
 end
@@ -94,7 +93,7 @@ function Index:count(to)
       if state == 'added' then n = n + 1 end
       if state == 'removed' then n = n - 1 end
     end
-    activate(self)
+    if not self.active then activate(self) end
     self.countedTo, self.counted = to, n
   end
   return self.counted
@@ -110,7 +109,7 @@ function Index:stored(from, to, limit)
   while #list < limit do
     if not range[i] and range.resume then
       local want = max(limit - #list, #range)
-      local keys = redis.call('ZRANGEBYLEX', INDEX, range.resume, '(' .. prefix .. to, 'LIMIT', '0', decimal(want))
+      local keys = redis.call('ZRANGEBYLEX', INDEX, range.resume, '(' .. prefix .. to, 'LIMIT', '0', want == 1 and '1' or decimal(want))
       for j = 1, #keys do range[i + j - 1] = sub(keys[j], #prefix + 1) end
       range.resume = #keys == want and '(' .. keys[want]
     end
@@ -150,8 +149,8 @@ end
 -- entries returns the first limit entries in [from, to).
 function Index:entries(from, to, limit)
   if not self.sorted then
-    activate(self)
-    self.sorted, self.ranges = self:sortAdded(), {}
+    if not self.active then activate(self) end
+    self.sorted, self.ranges = self.changes[1] and self:sortAdded() or {}, {_ = nil}
   end
   local list, stored, added = {nil}, self:stored(from, to, limit), self.sorted
   local i, j = 1, search(added, from)
@@ -179,14 +178,16 @@ end
 
 -- indexChanges returns the arguments of ZADD and of ZREM.
 local function indexChanges()
-  local add, remove, n = newList(min(2 * #active, 32)), {nil, nil, nil, nil}, 0
+  local add, remove, n = newList(#active > 4 and 16 or 8), {nil, nil, nil, nil}, 0
   for i = 1, #active do
-    local prefix, changes = active[i].prefix, active[i].changes
+    local x = active[i]
+    local prefix, changes = x.prefix, x.changes
     for j = 1, #changes do
       local member = changes[j]
-      if changes[member] == 'added' then
+      local state = changes[member]
+      if state == 'added' then
         add[n + 1], add[n + 2], n = '0', prefix .. member, n + 2
-      elseif changes[member] == 'removed' then
+      elseif state == 'removed' then
         remove[#remove + 1] = prefix .. member
       end
     end

@@ -8,7 +8,7 @@ end
 
 -- with adds to changes the other fields of t, and returns it.
 local function with(t, changes)
-  for field, value in pairs(t) do
+  for field, value in next, t do
     if changes[field] == nil then changes[field] = value end
   end
   return changes
@@ -55,6 +55,14 @@ function tx.newMeta(message, x)
   return x
 end
 
+-- prefetchWith reads the records under keys, and those of the group and the unique
+-- key in x, a Meta.
+function Queue:prefetchWith(x, keys)
+  if x.Group then keys[#keys + 1] = 'group ' .. self.name .. ' ' .. x.Group end
+  if x.Unique then keys[#keys + 1] = 'note ' .. self.name .. ' unique:' .. x.Unique end
+  if keys[2] then prefetch(keys) end
+end
+
 -- selected returns the slot's messages of a generation, or all if it is empty.
 -- The one that is delivered last comes first.
 local function selected(s, generation)
@@ -68,8 +76,8 @@ end
 -- accountMeta and addMetaKeys continue countMessage and addIndexKeys.
 function Queue:accountMeta(m, sign)
   self.Extended = true
-  if tx.waiting(m) then self.Counts.waiting = self.Counts.waiting + sign end
-  if tx.expiring(m) then self.Counts.expiring = self.Counts.expiring + sign end
+  if m.Meta.LiveChildren and tx.waiting(m) then self.Counts.waiting = self.Counts.waiting + sign end
+  if m.Meta.NotAfter and tx.expiring(m) then self.Counts.expiring = self.Counts.expiring + sign end
   if m.Meta.Group then self.Counts.grouped = self.Counts.grouped + sign end
 end
 

@@ -29,13 +29,11 @@ local function queueOf(e)
   return tx.queue(string.match(e.key, ' (.*)') or mismatch(e))
 end
 
--- putNamed stores a note or a periodic record, or deletes it if r is NONE. It is
--- indexed by name, and under prefix by the time in r[field].
-function Queue:putNamed(kind, name, r, prefix, field)
-  local key = kind .. ' ' .. self.name .. ' ' .. name
-  local old = get(plainRecord, key) or NONE
+-- putNamed replaces old, a note or a periodic record, with r. Either may be NONE.
+-- It is indexed by name, and under prefix by the time in r[field].
+function Queue:putNamed(kind, name, old, r, prefix, field)
   if old == r then return end
-  set(plainRecord, key, r ~= NONE and r)
+  set(plainRecord, kind .. ' ' .. self.name .. ' ' .. name, r ~= NONE and r)
   if old == NONE or r == NONE then self:index(kind):set(name .. '\t', r ~= NONE) end
   if old[field] then index(prefix):set(timeKey(old[field], self.name, name), false) end
   if r[field] then index(prefix):set(timeKey(r[field], self.name, name), true) end
@@ -52,15 +50,20 @@ function Queue:note(name)
   return n ~= NONE and (not n.Expires or n.Expires > tx.now) and n
 end
 
+-- accountNote adds (sign 1) or removes (-1) what an outcome counts and indexes.
+local function accountNote(q, name, n, sign)
+  if n.Message then q.Counts.retainedBytes = q.Counts.retainedBytes + sign * tx.retainedMessage(n).Size end
+  local keys = q:finishedKeys(name, n)
+  for i = 1, #keys, 2 do keys[i]:set(keys[i + 1], sign > 0) end
+end
+
 function Queue:putNote(name, n)
   if n.Result then spend(#n.Result / 1024) end
   local old = self:storedNote(name)
   if old == n then return end
-  self.Counts.retainedBytes = self.Counts.retainedBytes + tx.retainedBytes(n) - tx.retainedBytes(old)
-  local before, now = self:finishedKeys(name, old), self:finishedKeys(name, n)
-  for i = 1, #before, 2 do before[i]:set(before[i + 1], false) end
-  for i = 1, #now, 2 do now[i]:set(now[i + 1], true) end
-  self:putNamed('note', name, n, 'expiry ', 'Expires')
+  if old ~= NONE then accountNote(self, name, old, -1) end
+  if n ~= NONE then accountNote(self, name, n, 1) end
+  self:putNamed('note', name, old, n, 'expiry ', 'Expires')
 end
 
 function tx.resolveNote(e)

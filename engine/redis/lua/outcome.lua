@@ -18,8 +18,8 @@ function Queue:ended(id, m, n)
   elseif n.State ~= 'failed' or not tx.keepsUniqueIfFailed(m.Meta) or self:olderWithUnique(id, m) then
     self:releaseUnique(id, m)
   end
-  if n.State ~= 'failed' then self:dropChildren(m, kept, n.Error == 'cancelled') end
-  self:childEnded(m, n)
+  if m.Meta.Children and n.State ~= 'failed' then self:dropChildren(m, kept, n.Error == 'cancelled') end
+  if m.Meta.Parent then self:childEnded(m, n) end
 end
 
 function Queue:recordOutcome(m, n)
@@ -37,7 +37,8 @@ function Queue:retained(m, n)
   local retention = max(x.Retention or self.Settings.Retention or 0, x.Awaited and WAIT_RETENTION or 0)
   if n.State == 'expired' then retention = max(retention, EXPIRED_RETENTION) end
   if retention == 0 or n.EndedAt + retention <= tx.now or self.Removal == 'queue' then return NONE end
-  return with(n, {Expires = n.EndedAt + retention, Seq = m.Seq, Message = n.State ~= 'failed' and tx.keep(m, n.State) or nil})
+  local kept = n.State ~= 'failed' and tx.keep(m, n.State) or nil
+  return with(n, {Expires = n.EndedAt + retention, Seq = m.Seq, Message = kept, ID = n.ID, State = n.State})
 end
 
 -- outcomeNote returns an outcome and its name, or NONE.

@@ -10,7 +10,7 @@ function Queue:putPeriodic(name, p)
   self.Counts.periodic = self.Counts.periodic + (p.Next and 1 or 0) - (old.Next and 1 or 0)
   if (old.PlannedAt or 0) > 0 then index('plan '):set(timeKey(old.PlannedAt, self.name, name), false) end
   if (p.PlannedAt or 0) > 0 then index('plan '):set(timeKey(p.PlannedAt, self.name, name), true) end
-  self:putNamed('periodic', name, p, 'tick ', 'Next')
+  self:putNamed('periodic', name, old, p, 'tick ', 'Next')
   self:mayWake()
 end
 

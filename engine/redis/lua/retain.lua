@@ -13,17 +13,15 @@ function tx.retainedMessage(n)
   return m
 end
 
-function tx.retainedBytes(n)
-  return n.Message and tx.retainedMessage(n).Size or 0
-end
-
 function Queue:discard(m)
   tx.removeContents(m)
   if m.Attempts > 0 then self:putNote('history:' .. m.Generation, NONE) end
 end
 
 function Queue:dropNote(name)
-  local m = tx.retainedMessage(self:storedNote(name))
+  local n = self:storedNote(name)
+  if n == NONE then return end
+  local m = tx.retainedMessage(n)
   self:putNote(name, NONE)
   if not m then return end
   self:discard(m)

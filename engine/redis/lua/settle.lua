@@ -36,8 +36,14 @@ end
 
 function tx.ack(r, result)
   local q, s = tx.claimed(r)
-  if q.Extended then q:endPauseSeries(s.Claimed.Meta and s.Claimed.Meta.Group) end
-  q:finish(r.ID, s, s.Claimed, 'Completed', q.Extended and {State = 'completed', Result = result})
+  local m, n = s.Claimed, nil
+  if q.Extended then
+    local notes = 'note ' .. q.name
+    q:prefetchWith(m.Meta or NONE, {notes .. ' last:' .. r.ID, notes .. ' history:' .. m.Generation, nil, nil})
+    q:endPauseSeries(m.Meta and m.Meta.Group)
+    n = {State = 'completed', Result = result, ID = nil, Generation = nil, EndedAt = nil}
+  end
+  q:finish(r.ID, s, m, 'Completed', n)
   tx.acked = r.Generation
 end
 

@@ -57,8 +57,8 @@ end
 
 -- mayWake has the commit look for waiters of the queue. See wake.lua.
 function Queue:mayWake()
-  tx.toWake = tx.toWake or {}
-  tx.toWake[self.name] = tx.toWake[self.name] or self.stored or EMPTY_QUEUE
+  local queues = tx.toWake or {_ = nil}
+  if not queues[self.name] then tx.toWake, queues[self.name] = queues, self.stored or EMPTY_QUEUE end
 end
 
 -- count increments one of the queue's counters.

@@ -29,7 +29,7 @@ function tx.update(request)
   local mark, payloads = undoTop, #tx.payloads
   workBefore = work
   tx.previous = tx.queues or NONE -- merged calls mostly use the same queue
-  tx.queues, tx.promoted, tx.delivered, tx.bytes = {}, 0, 0, 0
+  tx.queues, tx.promoted, tx.delivered, tx.bytes = {_ = nil}, 0, 0, 0
   if tx.ticked or tx.removing then tx.ticked, tx.removing = nil, nil end
   tx.acked = nil
   if tx.lateChecked or tx.uncapped then tx.lateChecked, tx.moreLate, tx.uncapped = nil, nil, nil end
@@ -39,7 +39,7 @@ function tx.update(request)
     tx.queues = nil
     for i = #tx.payloads, payloads + 1, -1 do tx.payloads[i], tx.payloadNames[i] = nil, nil end
   elseif tx.writing then
-    for _, q in pairs(tx.queues) do q:save() end
+    for _, q in next, tx.queues do q:save() end
   end
   work = work + (#request + tx.bytes) / 1024
   return cmsgpack.pack(err, result or false)
@@ -73,20 +73,20 @@ return function(keys, args)
   tx = setmetatable({
     args = args, storeID = args[1], random = args[2], writing = args[2] ~= '',
     now = now, micros = 999, -- now is rounded down, and no delay may end early
-    events = {}, payloads = {}, payloadNames = {},
+    events = {_ = nil}, payloads = {}, payloadNames = {},
     -- Declaring these saves growing the table.
-    format = nil, header = nil, fetched = nil, previous = nil, queues = nil, tokens = nil, tokenPrefix = nil, acked = nil,
+    format = nil, header = nil, previous = nil, queues = nil, tokens = nil, tokenPrefix = nil, acked = nil,
     promoted = 0, delivered = 0, bytes = 0,
   }, inherit)
   if args[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(args[3]) end
-  work, undo, undoTop = 0, newList(64), 0
-  stored, written, kinds, newPayloads = {}, {}, {}, {}
   trimCaches() -- a run that raised an error has not done this
+  undo, undoTop = undo or newList(64), 0
+  fetched, stored, written, kinds, newPayloads = newMap(), newMap(), newMap(), newMap(), {_ = nil}
 
   local reply = once(run, attach)
 
   -- A large run must not hold its memory until the next one.
-  tx, undo, stored, written, kinds, newPayloads = nil, nil, nil, nil, nil, nil
+  tx, fetched, stored, written, kinds, newPayloads = nil, nil, nil, nil, nil, nil
   trimCaches()
   return reply
 end

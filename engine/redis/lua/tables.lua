@@ -8,6 +8,7 @@ local READABLE = {['holdfast 4'] = true, [FORMAT] = true}
 
 -- In these tables, false means that there is no value.
 local stored, written, kinds -- records by key
+local fetched -- encoded records by key, read before get needs them
 local newPayloads -- by name
 
 local function decodeWith(kind, data)
@@ -17,7 +18,7 @@ end
 -- A run mostly reads records that recent commits wrote. A library keeps those of
 -- the kinds that are marked as cached, and skips decoding while the server has the
 -- same bytes. So an entry cannot be stale. Reads, such as Verify, always decode.
-local MAX_CACHED, MAX_CACHED_BYTES = 256, 1024 -- records or indexes; size of a record
+local MAX_CACHED, MAX_CACHED_BYTES = 256, 1024 -- records, indexes or work; size of a record
 local lastData, lastRecords, lastCount = {}, {}, 0 -- by key
 local lastQueues = {} -- the working copies of the last commit's last operation, by name
 local lastQueueKey = 'queue ' -- begin fetches this record along with the header
@@ -28,12 +29,14 @@ local function remember(key, data, record)
 end
 
 -- trimCaches runs between two runs. A cached slot refers to its indexes, so both
--- caches are emptied together.
+-- caches are emptied together. A large run must not hold its memory until the next.
 local function trimCaches()
-  resetIndexes()
-  if lastCount > MAX_CACHED or indexCount > MAX_CACHED then
-    lastData, lastRecords, lastCount, indexes, indexCount, active = {}, {}, 0, {}, 0, {}
+  if lastCount > MAX_CACHED or indexCount > MAX_CACHED or work > MAX_CACHED then
+    lastData, lastRecords, lastCount = {}, {}, 0
+    indexes, indexCount, active, undo = {}, 0, {}, nil
   end
+  work = 0
+  resetIndexes()
 end
 
 local function decode(kind, key, data)
@@ -48,17 +51,24 @@ end
 
 -- get returns the record under key, or false.
 local function get(kind, key)
-  spend(1)
+  work = work + 1
+  if work - workBefore > MAX_WORK then refuse('tooMuchWork') end
   local record = written[key]
   if record == nil then record = stored[key] end
   if record == nil then
-    local data = tx.fetched
-    if data == nil or key ~= lastQueueKey then data = redis.call('HGET', RECORDS, key) end
+    local data = fetched[key]
+    if data == nil then data = redis.call('HGET', RECORDS, key) end
     if data then work = work + #data / 1024 end
     record = data and decode(kind, key, data)
     stored[key] = record
   end
   return record
+end
+
+-- prefetch reads records with one command, which is cheaper than one for each.
+local function prefetch(keys)
+  local values = redis.call('HMGET', RECORDS, unpack(keys))
+  for i = 1, #keys do fetched[keys[i]] = values[i] end
 end
 
 -- set stores a record, or deletes it if record is false.
@@ -114,7 +124,7 @@ function tx.begin()
   expect(h.Records, 'HLEN', RECORDS)
   expect(h.Entries, 'ZCARD', INDEX)
   expect(1, 'HEXISTS', PAYLOADS, marker(h.ID)) -- one lost payload fails only its message
-  tx.format, tx.header, tx.fetched = fields[1], h, fields[3]
+  tx.format, tx.header, fetched[lastQueueKey] = fields[1], h, fields[3]
 end
 
 -- create takes the place of begin for a new store.
@@ -151,7 +161,7 @@ end
 -- commit writes the buffered changes. The server does not roll a script back, so
 -- everything that can fail comes before the first write.
 function tx.commit()
-  local h, put, delete, putPayloads, deletePayloads = tx.header, newList(8), {}, {nil, nil}, {}
+  local h, put, delete, putPayloads, deletePayloads = tx.header, newList(undoTop > 64 and 16 or 8), {nil, nil}, {nil, nil}, {}
   lastQueues = tx.queues or {}
   for key, record in next, written do
     if record then

@@ -15,7 +15,7 @@
 
 local type, pairs, ipairs, min, max = type, pairs, ipairs, math.min, math.max
 local byte, find, sub, format = string.byte, string.find, string.sub, string.format
-local assert, next, pcall, unpack, setmetatable = assert, next, pcall, unpack, setmetatable
+local assert, next, pcall, unpack, rawset, setmetatable = assert, next, pcall, unpack, rawset, setmetatable
 
 local MAX_NUMBER = 2 ^ 53 - 1
 local MAX_CLAIM = 10000 -- queue.MaxClaim
@@ -48,9 +48,15 @@ local function catchAbort(f, ...)
 end
 
 -- newList returns an empty list with capacity n. Growing a small table step by
--- step costs more than most transitions. {nil} is the same for one element.
+-- step costs more than most transitions. {nil} is the same for one element, and
+-- {_ = nil} for one field.
 local function newList(n)
   return {unpack(calls, 1, n)} -- n nils
+end
+
+-- newMap returns an empty table with space for eight fields.
+local function newMap()
+  return {a = nil, b = nil, c = nil, d = nil, e = nil}
 end
 
 local function append(list, a, b)
@@ -59,7 +65,7 @@ local function append(list, a, b)
   list[n + 2] = b
 end
 
-local work, workBefore -- of the script, and of its earlier operations
+local work, workBefore = 0, 0 -- of the script, and of its earlier operations
 
 local function spend(n)
   work = work + n

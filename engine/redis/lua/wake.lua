@@ -22,8 +22,8 @@ end
 
 -- announce adds a word to the commit's notification about a topic.
 function tx.announce(topic, word)
-  tx.topics = tx.topics or {}
-  local words = tx.topics[topic] or {}
+  tx.topics = tx.topics or {_ = nil}
+  local words = tx.topics[topic] or {nil}
   words[#words + 1] = word
   tx.topics[topic] = words
 end
@@ -134,6 +134,8 @@ end
 -- wakeFor notifies the lines that wait for a queue about what has become claimable
 -- since its record was the array before.
 local function wakeFor(out, name, before)
+  local n = tx.queues and tx.queues[name] and tx.queues[name].Counts
+  if n and n.ready + n.scheduled + n.blocked + n.periodic == 0 then return end -- nothing to claim, now or later
   local own, any = lineOf(name), lineOf('')
   local ownSize, anySize = subscribers(own, any)
   if ownSize + anySize == 0 then return end
@@ -150,17 +152,17 @@ end
 -- notifyWaiters publishes the notifications of a commit. They are delivered after
 -- the script. A failure must not fail the commit, and waiters also poll.
 function tx.notifyWaiters()
-  local events, out = {}, {}
-  for name, event in pairs(tx.events) do events[#events + 1] = event .. name end
+  local events, out = {nil}, {}
+  for name, event in next, tx.events do events[#events + 1] = event .. name end
   notify(table.concat(events, ' '))
-  for topic, words in pairs(tx.topics or NONE) do
+  for topic, words in next, tx.topics or NONE do
     redis.pcall('SPUBLISH', channelOf(topic), table.concat(words, ' '))
   end
-  for name, before in pairs(tx.toWake or NONE) do
+  for name, before in next, tx.toWake or NONE do
     workBefore = work
     pcall(wakeFor, out, name, before)
   end
-  for _, n in ipairs(out) do redis.pcall('SPUBLISH', n.Channel, n.Message) end
+  for i = 1, #out do redis.pcall('SPUBLISH', out[i].Channel, out[i].Message) end
 end
 
 -- handOver returns the notifications that pass on what a handle may have been
