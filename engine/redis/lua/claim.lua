@@ -137,7 +137,6 @@ end
 
 function Queue:putClaimed(id, s, m)
   self:putSlot(id, s, newSlot(s.Claimed and s.Pending, m))
-  if self.Groups.LastTurn > 0 then self:takeTurn(m.Meta and m.Meta.Group or '') end
 end
 
 -- candidates returns up to limit ready entries in claim order.

@@ -10,7 +10,7 @@ function tx.enqueue(name, message, flow)
   local q, id, x, owner = tx.writable(name), message.ID, nil, nil
   if flow or message.Kind or message.Headers or message.Priority or message.Retention or message.Unique
     or message.Group or message.NotAfter or message.TTL then
-    x = tx.newMeta(message, flow or newMap())
+    x = tx.newMeta(message, flow or {Kind = nil, Group = nil, Unique = nil, Retention = nil, Headers = nil})
     q:prefetchWith(x, {'slot ' .. name .. ' ' .. id, nil, nil})
   end
   if q.Extended then

@@ -67,61 +67,61 @@ local function groupOf(m)
   return m and (m.Meta and m.Meta.Group or '')
 end
 
--- addToGroup adds n to the counts of m in g, if m is a message of that group. It
--- returns whether it has changed Ready.
+-- addToGroup counts m n times in g, if it is a message of that group. It never
+-- lowers Priority, which is an upper bound until putGroup corrects it.
 local function addToGroup(g, name, m, n)
-  if groupOf(m) ~= name then return false end
+  if groupOf(m) ~= name then return end
   local count = m.State == 'processing' and 'Processing' or 'Pending'
   g[count] = g[count] + n
-  if m.State == 'ready' then g.Ready = g.Ready + n end
-  return m.State == 'ready'
+  if m.State == 'ready' then
+    g.Ready = g.Ready + n
+    g.Priority = max(g.Priority, meta(m).Priority or 0)
+  end
 end
 
--- countInGroup updates a group's counts and priority after the slot old was
--- replaced with s. Only the front message of a slot can be ready.
+local function claimedFrom(name, old, s)
+  local before, m = old.front, s.Claimed
+  return before and m and m.Generation == before.Generation and m.Attempts > before.Attempts and groupOf(m) == name
+end
+
 function Queue:countInGroup(name, old, s)
-  local g = copyGroup(name == '' and NO_GROUP or self:group(name))
-  local before = g.Pending + g.Processing
-  local left, joined = addToGroup(g, name, old.front, -1), addToGroup(g, name, s.front, 1)
-  if old.Claimed then addToGroup(g, name, old.Pending, -1) end
-  if s.Claimed then addToGroup(g, name, s.Pending, 1) end
-  if name == '' then
-    if g.Pending + g.Processing > 0 and g.Pending + g.Processing == self:ungroupedCount() then self:takeTurn('') end
-    return
+  local before = name == '' and NO_GROUP or self:group(name)
+  local g, claimed = copyGroup(before), claimedFrom(name, old, s)
+  if old.Claimed then addToGroup(g, name, old.Claimed, -1) end
+  if old.Pending then addToGroup(g, name, old.Pending, -1) end
+  if s.Claimed then addToGroup(g, name, s.Claimed, 1) end
+  if s.Pending then addToGroup(g, name, s.Pending, 1) end
+  if name ~= '' then
+    if before.Pending + before.Processing == 0 then g.Turn = self:newTurn() end
+    if claimed then self:takeTurn(g) end
+    self:putGroup(name, g, before)
+  elseif claimed or g.Pending + g.Processing > 0 and g.Pending + g.Processing == self:ungroupedCount() then
+    self.Groups = with(self.Groups, {UngroupedTurn = self.Groups.LastTurn})
   end
-  if before == 0 then g.Turn = self:newTurn() end
-  -- The priority is the highest of the ready messages. It can fall only if one
-  -- has left, and not below 0.
-  if left and g.Priority > 0 then
-    g.Priority = g.Ready > 0 and select(2, self:resolve(self:firstMember(name))).Meta.Priority or 0
-  elseif joined then
-    g.Priority = max(g.Priority, s.front.Meta.Priority or 0)
-  end
-  self:putGroup(name, g)
 end
 
 function Queue:countInGroups(old, s)
-  local a, b = groupOf(old.front), groupOf(old.Claimed and old.Pending)
-  local c, d = groupOf(s.front), groupOf(s.Claimed and s.Pending)
+  local a, b, c, d = groupOf(old.Claimed), groupOf(old.Pending), groupOf(s.Claimed), groupOf(s.Pending)
   if a then self:countInGroup(a, old, s) end
   if b and b ~= a then self:countInGroup(b, old, s) end
   if c and c ~= a and c ~= b then self:countInGroup(c, old, s) end
   if d and d ~= a and d ~= b and d ~= c then self:countInGroup(d, old, s) end
 end
 
--- putGroup derives the other fields of g and stores it. g is the group as it is
--- stored, or a changed copy that the caller no longer uses.
-function Queue:putGroup(name, g)
-  local old, windowEnd = self:group(name), 0
+-- putGroup derives the other fields of g and stores it. g is the stored group, or
+-- a changed copy that the caller no longer uses. Passing the stored group as old
+-- saves looking it up.
+function Queue:putGroup(name, g, old)
+  old = old or self:group(name)
   if g == old then g = copyGroup(g) end
-  if tx.pauseEnd(g.Pause) then
+  if g.Pause.Until ~= 0 and tx.pauseEnd(g.Pause) then
     self:reviewIfSetBack(g.Pause.At, g.Pause.Until - g.Pause.At)
   else
     g.Pause = NO_PAUSE
   end
   local untimed = g.Pauses.Since == 0 and tx.endless(g)
   if untimed then g.Pauses = {Since = max(1, g.Pause.At), RenewedUntil = 0} end
-  local limit = g.Window and self:groupLimit()
+  local limit, windowEnd = g.Window and self:groupLimit(), 0
   local window = limit and tx.currentWindow(limit, g.Window) or NONE
   if window[1] then
     windowEnd = window[#window].At + limit.Per
@@ -129,16 +129,21 @@ function Queue:putGroup(name, g)
   else
     g.Window = false
   end
-  if g.Ready > 0 and (untimed or g.Pauses.Since ~= 0 and old.Ready == 0) then
+  if g.Ready == 0 then
+    g.Priority = 0
+  elseif g.Priority > 0 or g.Pauses.Since ~= 0 then -- otherwise it need not read a message
     local _, m = self:resolve(self:firstMember(name))
-    g.Pauses = with(g.Pauses, {Since = max(g.Pauses.Since, min(tx.now, max(m.EnqueuedAt, m.NotBefore)))})
+    g.Priority = m.Meta.Priority or 0
+    if untimed or g.Pauses.Since ~= 0 and old.Ready == 0 then
+      g.Pauses = with(g.Pauses, {Since = max(g.Pauses.Since, min(tx.now, max(m.EnqueuedAt, m.NotBefore)))})
+    end
   end
   g.HeldUntil, g.Expires = self:heldUntil(g), 0
   if g.Pending + g.Processing == 0 and not g.Paused then
     g.Expires = max(g.Pause.Until, windowEnd)
     if g.Expires == 0 then g = NO_GROUP end
   end
-  self:writeGroup(name, g)
+  self:writeGroup(name, g, old)
   self:mayWake() -- also if only the end of the hold has changed
 end
 
@@ -156,11 +161,10 @@ local function sameGroup(a, b)
 end
 
 -- writeGroup stores g as it is, or deletes the group if g is NO_GROUP.
-function Queue:writeGroup(name, g)
-  local key = 'group ' .. self.name .. ' ' .. name
-  local old = get(groupRecord, key) or NO_GROUP
+function Queue:writeGroup(name, g, old)
+  old = old or self:group(name)
   if sameGroup(old, g) then return end
-  set(groupRecord, key, g ~= NO_GROUP and g)
+  set(groupRecord, 'group ' .. self.name .. ' ' .. name, g ~= NO_GROUP and g)
   if old == NO_GROUP or g == NO_GROUP then self:index('group'):set(name .. '\t', g ~= NO_GROUP) end
   local oldIndex, oldMember = self:groupIndexKey(name, old)
   local x, member = self:groupIndexKey(name, g)

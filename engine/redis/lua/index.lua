@@ -29,31 +29,29 @@ Index.__index = Index
 
 -- An Index outlives its run, but what it has read and buffered does not.
 local indexes, indexCount = {}, 0 -- by prefix
-local active = {} -- the indexes that the current run has read or changed
+local scanned = {} -- the indexes that the current run has read
+local changed, changedTop = {}, 0 -- an Index and a member for each that it has changed
 
 local function index(prefix)
   local x = indexes[prefix]
   if not x then
-    x = setmetatable({prefix = prefix, changes = {nil, _ = nil}, active = false, sorted = false, countedTo = false}, Index)
+    x = setmetatable({prefix = prefix, changes = {nil, _ = nil}, sorted = false, countedTo = false}, Index)
     indexes[prefix], indexCount = x, indexCount + 1
   end
   return x
 end
 
-local function activate(x)
-  x.active, active[#active + 1] = true, x
-end
-
 local function resetIndexes()
-  for i = #active, 1, -1 do
-    local x = active[i]
-    local changes = x.changes
-    for j = #changes, 1, -1 do
-      changes[changes[j]] = nil
-      changes[j] = nil
-    end
-    if x.sorted or x.countedTo then x.sorted, x.ranges, x.countedTo = false, nil, false end
-    x.active, active[i] = false, nil
+  local list = changed
+  for i = changedTop, 2, -2 do
+    local changes = list[i - 1].changes
+    changes[list[i]] = nil
+    changes[#changes] = nil
+  end
+  changedTop = 0
+  for i = #scanned, 1, -1 do
+    local x = scanned[i]
+    x.sorted, x.ranges, x.countedTo, scanned[i] = false, nil, false, nil
   end
 end
 
@@ -63,15 +61,12 @@ end
 local AFTER_ADD = {unchanged = 'added', added = 'added', removed = 'restored', restored = 'restored'}
 local AFTER_REMOVE = {unchanged = 'removed', added = 'unchanged', removed = 'removed', restored = 'removed'}
 
-local function buffer(x, member, present)
-  local changes, sorted = x.changes, x.sorted
-  local old = changes[member]
-  if not old then changes[#changes + 1] = member end
-  changes[member] = (present and AFTER_ADD or AFTER_REMOVE)[old or 'unchanged']
-  if sorted and present then
-    table.insert(sorted, search(sorted, member), member)
-  elseif sorted and (old == 'added' or old == 'restored') then
-    table.remove(sorted, search(sorted, member))
+-- updateScans applies a change to what the run has read from x.
+local function updateScans(x, member, present, old)
+  if x.sorted and present then
+    table.insert(x.sorted, search(x.sorted, member), member)
+  elseif x.sorted and (old == 'added' or old == 'restored') then
+    table.remove(x.sorted, search(x.sorted, member))
   end
   if x.countedTo and less(member, x.countedTo) then x.counted = x.counted + (present and 1 or -1) end
 end
@@ -79,9 +74,24 @@ end
 -- set adds a member that is absent, or removes one that is present.
 function Index:set(member, present)
   work = work + 1
-  if not self.active then activate(self) end
-  buffer(self, member, present)
-  onRollback(buffer, self, member, not present)
+  local changes = self.changes
+  local old = changes[member]
+  if not old then
+    local list, top = changed, changedTop + 2
+    list[top - 1] = self
+    list[top] = member
+    changedTop = top
+    changes[#changes + 1] = member
+    old = 'unchanged'
+  end
+  changes[member] = (present and AFTER_ADD or AFTER_REMOVE)[old]
+  if self.sorted or self.countedTo then updateScans(self, member, present, old) end
+  local log, top = undo, undoTop + 4
+  log[top - 3] = Index.set
+  log[top - 2] = self
+  log[top - 1] = member
+  log[top] = not present
+  undoTop = top
 end
 
 -- count returns the number of members before to.
@@ -93,7 +103,7 @@ function Index:count(to)
       if state == 'added' then n = n + 1 end
       if state == 'removed' then n = n - 1 end
     end
-    if not self.active then activate(self) end
+    scanned[#scanned + 1] = self
     self.countedTo, self.counted = to, n
   end
   return self.counted
@@ -149,7 +159,7 @@ end
 -- entries returns the first limit entries in [from, to).
 function Index:entries(from, to, limit)
   if not self.sorted then
-    if not self.active then activate(self) end
+    scanned[#scanned + 1] = self
     self.sorted, self.ranges = self.changes[1] and self:sortAdded() or {}, {_ = nil}
   end
   local list, stored, added = {nil}, self:stored(from, to, limit), self.sorted
@@ -178,18 +188,16 @@ end
 
 -- indexChanges returns the arguments of ZADD and of ZREM.
 local function indexChanges()
-  local add, remove, n = newList(#active > 4 and 16 or 8), {nil, nil, nil, nil}, 0
-  for i = 1, #active do
-    local x = active[i]
-    local prefix, changes = x.prefix, x.changes
-    for j = 1, #changes do
-      local member = changes[j]
-      local state = changes[member]
-      if state == 'added' then
-        add[n + 1], add[n + 2], n = '0', prefix .. member, n + 2
-      elseif state == 'removed' then
-        remove[#remove + 1] = prefix .. member
-      end
+  local add, remove, list, n = newList(changedTop > 10 and 16 or 8), {nil, nil, nil, nil}, changed, 0
+  for i = 2, changedTop, 2 do
+    local x, member = list[i - 1], list[i]
+    local state = x.changes[member]
+    if state == 'added' then
+      n = n + 2
+      add[n - 1] = '0'
+      add[n] = x.prefix .. member
+    elseif state == 'removed' then
+      remove[#remove + 1] = x.prefix .. member
     end
   end
   return add, remove

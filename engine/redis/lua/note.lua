@@ -52,7 +52,10 @@ end
 
 -- accountNote adds (sign 1) or removes (-1) what an outcome counts and indexes.
 local function accountNote(q, name, n, sign)
-  if n.Message then q.Counts.retainedBytes = q.Counts.retainedBytes + sign * tx.retainedMessage(n).Size end
+  if n.Message then
+    local size = encodedSize(n.Message) or refuse('inconsistent', 'unreadable retained message', n.ID or '')
+    q.Counts.retainedBytes = q.Counts.retainedBytes + sign * size
+  end
   local keys = q:finishedKeys(name, n)
   for i = 1, #keys, 2 do keys[i]:set(keys[i + 1], sign > 0) end
 end

@@ -43,6 +43,11 @@ local function encodeMessage(m)
   }
 end
 
+-- encodedSize returns the Size of an encoded message, or nil if it has none.
+local function encodedSize(a)
+  return type(a) == 'table' and type(a[5]) == 'number' and a[5] or nil
+end
+
 local function decodeMessage(a)
   if not a then return nil end
   local l = a[15]
@@ -107,6 +112,15 @@ local queueRecord = {
   end,
 }
 
+-- extendedFields returns the elements 28 to 43 of a queue's array, if it needs them.
+local function extendedFields(q, n, c)
+  if not q.Extended and c.Cancelled == 0 then return end
+  local pause, groups = q.Pause, q.Groups
+  return c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window,
+    pause.At, pause.Until, n.expiring, c.Expired,
+    n.grouped, n.held, groups.LastTurn, groups.UngroupedTurn, groups.ReviewBefore, n.retainedBytes
+end
+
 local function encodeQueue(q)
   local n, c = q.Counts, q.Counters
   local a = {
@@ -115,13 +129,9 @@ local function encodeQueue(q)
     c.Enqueued, c.Superseded, c.Claimed, c.Completed, c.Retried, c.Released,
     c.Reaped, c.Failed, c.Reprocessed, c.Cleared, c.Purged, c.Damaged,
     q.WaitingSince, n.bytes, n.failedBytes,
-    unpack(NONE, 1, q.Extended and 16 or 0), -- space for the other elements
+    extendedFields(q, n, c),
   }
-  if q.Extended or c.Cancelled > 0 then
-    a[28], a[29], a[30], a[31], a[32], a[33] = c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window
-    a[34], a[35], a[36], a[37] = q.Pause.At, q.Pause.Until, n.expiring, c.Expired
-    a[38], a[39], a[40], a[41], a[42] = n.grouped, n.held, q.Groups.LastTurn, q.Groups.UngroupedTurn, q.Groups.ReviewBefore
-    a[43] = n.retainedBytes
+  if a[28] then
     if n.damaged ~= 0 then a[44] = n.damaged end
     if q.Pauses.Since ~= 0 then a[44], a[45], a[46] = n.damaged, q.Pauses.Since, q.Pauses.RenewedUntil end
   end

@@ -10,6 +10,11 @@ local FIRST_OPERATION = 4
 
 local inherit = {__index = tx}
 
+-- newMap returns an empty table with space for four fields.
+local function newMap()
+  return {a = nil, b = nil, c = nil}
+end
+
 local function dispatch(name, ...)
   if name == 'ticked' then -- core.Op.Ticked; the operation follows
     tx.ticked = true

@@ -33,7 +33,7 @@ end
 local function trimCaches()
   if lastCount > MAX_CACHED or indexCount > MAX_CACHED or work > MAX_CACHED then
     lastData, lastRecords, lastCount = {}, {}, 0
-    indexes, indexCount, active, undo = {}, 0, {}, nil
+    indexes, indexCount, scanned, changed, changedTop, undo = {}, 0, {}, {}, 0, nil
   end
   work = 0
   resetIndexes()
@@ -51,7 +51,7 @@ end
 
 -- get returns the record under key, or false.
 local function get(kind, key)
-  work = work + 1
+  work = work + 1 -- spend(1), without the cost of a call
   if work - workBefore > MAX_WORK then refuse('tooMuchWork') end
   local record = written[key]
   if record == nil then record = stored[key] end
@@ -145,8 +145,8 @@ function calls.open()
   return tx.header.ID
 end
 
-local function requirePermission(command, key, list)
-  if list[1] and not redis.acl_check_cmd(command, key, '0', '0') then
+local function requirePermission(command, key)
+  if not redis.acl_check_cmd(command, key, '0', '0') then
     error(redis.error_reply('NOPERM this user may not run ' .. command .. ' on ' .. key))
   end
 end
@@ -185,15 +185,15 @@ function tx.commit()
   append(put, 'header', lastData.header)
   if tx.format ~= FORMAT then append(put, 'format', FORMAT) end -- creates or upgrades the store
 
-  requirePermission('HSET', PAYLOADS, putPayloads)
-  requirePermission('ZADD', INDEX, add)
-  requirePermission('ZREM', INDEX, remove)
-  requirePermission('HDEL', RECORDS, delete)
-  requirePermission('HDEL', PAYLOADS, deletePayloads)
+  if putPayloads[1] then requirePermission('HSET', PAYLOADS) end
+  if add[1] then requirePermission('ZADD', INDEX) end
+  if remove[1] then requirePermission('ZREM', INDEX) end
+  if delete[1] then requirePermission('HDEL', RECORDS) end
+  if deletePayloads[1] then requirePermission('HDEL', PAYLOADS) end
   write('HSET', RECORDS, put) -- if this is denied, nothing has been written
-  write('HSET', PAYLOADS, putPayloads)
+  if putPayloads[1] then write('HSET', PAYLOADS, putPayloads) end
   write('ZADD', INDEX, add)
   write('ZREM', INDEX, remove)
-  write('HDEL', RECORDS, delete)
-  write('HDEL', PAYLOADS, deletePayloads)
+  if delete[1] then write('HDEL', RECORDS, delete) end
+  if deletePayloads[1] then write('HDEL', PAYLOADS, deletePayloads) end
 end

@@ -7,14 +7,10 @@ function Queue:newTurn()
   return turn
 end
 
-function Queue:takeTurn(name)
-  if name == '' then
-    self.Groups = with(self.Groups, {UngroupedTurn = self.Groups.LastTurn})
-    return
-  end
-  local g = copyGroup(self:group(name))
-  g.Turn, g.Window = self:newTurn(), tx.countedWindow(self:groupLimit(), g.Window)
-  self:putGroup(name, g)
+-- takeTurn changes g, which must be a copy.
+function Queue:takeTurn(g)
+  g.Turn = self:newTurn()
+  g.Window = tx.countedWindow(self:groupLimit(), g.Window)
 end
 
 function Queue:ungroupedCount()

@@ -49,14 +49,9 @@ end
 
 -- newList returns an empty list with capacity n. Growing a small table step by
 -- step costs more than most transitions. {nil} is the same for one element, and
--- {_ = nil} for one field.
+-- {_ = nil} for a field.
 local function newList(n)
   return {unpack(calls, 1, n)} -- n nils
-end
-
--- newMap returns an empty table with space for eight fields.
-local function newMap()
-  return {a = nil, b = nil, c = nil, d = nil, e = nil}
 end
 
 local function append(list, a, b)
@@ -72,21 +67,18 @@ local function spend(n)
   if work - workBefore > MAX_WORK then refuse('tooMuchWork') end
 end
 
--- The undo log holds a function and its three arguments for each change.
+-- The undo log holds a function and its three arguments for each change. Only
+-- assign and Index:set add to it, and a rollback discards what they add during it.
 local undo, undoTop
-
-local function onRollback(f, a, b, c)
-  local log, top = undo, undoTop
-  log[top + 1] = f
-  log[top + 2] = a
-  log[top + 3] = b
-  log[top + 4] = c
-  undoTop = top + 4
-end
 
 -- assign sets t[key] as a change of the transaction.
 local function assign(t, key, value)
-  onRollback(rawset, t, key, t[key])
+  local log, top = undo, undoTop + 4
+  log[top - 3] = rawset
+  log[top - 2] = t
+  log[top - 1] = key
+  log[top] = t[key]
+  undoTop = top
   t[key] = value
 end
 
