@@ -64,7 +64,7 @@ function Queue:resolveGroup(e)
 end
 
 local function groupOf(m)
-  return m and (m.Meta and m.Meta.Group or '')
+  return m.Meta and m.Meta.Group or ''
 end
 
 -- addToGroup counts m n times in g, if it is a message of that group. It never
@@ -101,7 +101,8 @@ function Queue:countInGroup(name, old, s)
 end
 
 function Queue:countInGroups(old, s)
-  local a, b, c, d = groupOf(old.Claimed), groupOf(old.Pending), groupOf(s.Claimed), groupOf(s.Pending)
+  local a, b = old.Claimed and groupOf(old.Claimed), old.Pending and groupOf(old.Pending)
+  local c, d = s.Claimed and groupOf(s.Claimed), s.Pending and groupOf(s.Pending)
   if a then self:countInGroup(a, old, s) end
   if b and b ~= a then self:countInGroup(b, old, s) end
   if c and c ~= a and c ~= b then self:countInGroup(c, old, s) end
@@ -177,7 +178,7 @@ function Queue:writeGroup(name, g, old)
     if wasPaused then self:index('paused'):set(wasPaused, false) end
     if paused then self:index('paused'):set(paused, true) end
   end
-  self.Counts.held = self.Counts.held + held(g) - held(old)
+  if g.HeldUntil + old.HeldUntil > 0 then self.Counts.held = self.Counts.held + held(g) - held(old) end
   self.Extended, self.touched = true, true
 end
 

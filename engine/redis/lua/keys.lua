@@ -9,8 +9,8 @@ local numbers, numberCount = {}, 0
 local function number(n)
   local text = numbers[n]
   if not text then
-    text = decimal(n)
-    text = string.char(96 + #text) .. text
+    text = format(INTEGER, n)
+    text = char(96 + #text) .. text
     if numberCount == 256 then numbers, numberCount = {}, 0 end
     numbers[n], numberCount = text, numberCount + 1
   end
@@ -46,7 +46,8 @@ function tx.oldest(ranges, from, limit)
 end
 
 function Queue:index(name)
-  return index(name .. ' ' .. self.name .. ' ')
+  local prefix = name .. ' ' .. self.name .. ' '
+  return indexes[prefix] or index(prefix)
 end
 
 function Queue:keyIndex(key)

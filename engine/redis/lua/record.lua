@@ -43,6 +43,13 @@ local function encodeMessage(m)
   }
 end
 
+-- encodeEnded encodes m in a final state, without its schedule and lease.
+local function encodeEnded(m, state)
+  local a = encodeMessage(m)
+  a[3], a[7], a[13], a[14], a[15] = state, 0, '', 0, m.Meta and false
+  return a
+end
+
 -- encodedSize returns the Size of an encoded message, or nil if it has none.
 local function encodedSize(a)
   return type(a) == 'table' and type(a[5]) == 'number' and a[5] or nil
@@ -93,7 +100,8 @@ local slotRecord = {
 
 -- plainRecord is for tables that are stored as they are.
 local function checkTable(a) return assert(type(a) == 'table') and a end
-local plainRecord = {encode = checkTable, decode = checkTable}
+local function asItIs(a) return a end
+local plainRecord = {encode = asItIs, decode = checkTable}
 
 -- A queue is buffered as its array. Operations change a decoded working copy.
 -- The array has more elements once the queue needs any of them.
@@ -105,7 +113,7 @@ local NO_PAUSES = {Since = 0, RenewedUntil = 0}
 
 local queueRecord = {
   cached = true,
-  encode = checkTable,
+  encode = asItIs,
   decode = function(a)
     local extra = #checkTable(a) - #EMPTY_QUEUE
     return assert(extra == 0 or extra == 16 or extra == 17 or extra == 19) and a

@@ -1,9 +1,8 @@
 -- The Message of an outcome is stored as an array, like any other message.
 
 function tx.keep(m, state)
-  m = state == 'completed' and unreaped(m) or copyMessage(m)
-  m.State, m.NotBefore, m.DelayedAt, m.Returned, m.Lease = state, 0, 0, '', nil
-  return encodeMessage(m)
+  local unreaps = state == 'completed' and m.Returned == 'reaped'
+  return encodeEnded(unreaps and unreaped(m) or m, state)
 end
 
 -- retainedMessage returns the message that a note retains, or nil.

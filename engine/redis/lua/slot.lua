@@ -135,7 +135,7 @@ end
 -- keys that are not in kept.
 local function account(q, s, keys, kept, sign)
   for i = 1, #keys, 2 do
-    if not contains(kept, keys[i], keys[i + 1]) then keys[i]:set(keys[i + 1], sign > 0) end
+    if kept == NONE or not contains(kept, keys[i], keys[i + 1]) then keys[i]:set(keys[i + 1], sign > 0) end
   end
   if s.Claimed then countMessage(q, s.Claimed, sign) end
   if s.Pending then countMessage(q, s.Pending, sign) end

@@ -10,11 +10,6 @@ local FIRST_OPERATION = 4
 
 local inherit = {__index = tx}
 
--- newMap returns an empty table with space for four fields.
-local function newMap()
-  return {a = nil, b = nil, c = nil}
-end
-
 local function dispatch(name, ...)
   if name == 'ticked' then -- core.Op.Ticked; the operation follows
     tx.ticked = true
@@ -74,6 +69,7 @@ local function attach(reply, replayed)
 end
 
 return function(keys, args)
+  if stored then trimCaches() end -- the previous run has raised an error
   RECORDS, INDEX, PAYLOADS = keys[1], keys[2], keys[3]
   tx = setmetatable({
     args = args, storeID = args[1], random = args[2], writing = args[2] ~= '',
@@ -84,9 +80,9 @@ return function(keys, args)
     promoted = 0, delivered = 0, bytes = 0,
   }, inherit)
   if args[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(args[3]) end
-  trimCaches() -- a run that raised an error has not done this
   undo, undoTop = undo or newList(64), 0
-  fetched, stored, written, kinds, newPayloads = newMap(), newMap(), newMap(), newMap(), {_ = nil}
+  stored, written, kinds = {a = nil, b = nil, c = nil}, {a = nil, b = nil, c = nil}, {a = nil, b = nil, c = nil}
+  fetched, newPayloads = {a = nil, b = nil, c = nil}, {_ = nil}
 
   local reply = once(run, attach)
 

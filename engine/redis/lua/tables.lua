@@ -23,8 +23,9 @@ local lastData, lastRecords, lastCount = {}, {}, 0 -- by key
 local lastQueues = {} -- the working copies of the last commit's last operation, by name
 local lastQueueKey = 'queue ' -- begin fetches this record along with the header
 
+-- remember adds a record to the cache, or removes it if data is nil.
 local function remember(key, data, record)
-  if not lastData[key] then lastCount = lastCount + 1 end
+  lastCount = lastCount + (data and 1 or 0) - (lastData[key] and 1 or 0)
   lastData[key], lastRecords[key] = data, record
 end
 
@@ -161,7 +162,7 @@ end
 -- commit writes the buffered changes. The server does not roll a script back, so
 -- everything that can fail comes before the first write.
 function tx.commit()
-  local h, put, delete, putPayloads, deletePayloads = tx.header, newList(undoTop > 64 and 16 or 8), {nil, nil}, {nil, nil}, {}
+  local h, put, delete, putPayloads, deletePayloads = tx.header, newList(undoTop > 32 and 16 or 8), {nil, nil}, {nil, nil}, {}
   lastQueues = tx.queues or {}
   for key, record in next, written do
     if record then
@@ -173,6 +174,7 @@ function tx.commit()
       if not stored[key] then h.Records = h.Records + 1 end
     elseif stored[key] then
       delete[#delete + 1] = key
+      if lastData[key] then remember(key, nil, nil) end
     end
   end
   for name, data in next, newPayloads do

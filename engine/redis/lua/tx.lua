@@ -14,7 +14,7 @@
 -- every write until tx.commit, so an error of any kind changes nothing.
 
 local type, pairs, ipairs, min, max = type, pairs, ipairs, math.min, math.max
-local byte, find, sub, format = string.byte, string.find, string.sub, string.format
+local byte, char, find, sub, format = string.byte, string.char, string.find, string.sub, string.format
 local assert, next, pcall, unpack, rawset, setmetatable = assert, next, pcall, unpack, rawset, setmetatable
 
 local MAX_NUMBER = 2 ^ 53 - 1
