@@ -1,5 +1,4 @@
 local MAX_DAMAGED = 1000
-local DELIVERED_META = {'Group', 'NotAfter', 'Kind', 'Headers', 'Children', 'EarlierFailures', 'Snoozes'}
 
 -- claim returns a queue.Claimed, and whether it stopped at a work limit.
 function tx.claim(name, o)
@@ -123,12 +122,9 @@ function Queue:deliver(id, s, o, out)
   }
   -- The reply is stored too, so leave out what is usually empty.
   if m.Key ~= '' then d.Key = m.Key end
-  if m.Meta then
-    for i = 1, #DELIVERED_META do
-      local field = DELIVERED_META[i]
-      if m.Meta[field] then d[field] = m.Meta[field] end
-    end
-  end
+  if m.Meta then d.Group, d.NotAfter = m.Meta.Group, m.Meta.NotAfter end
+  if m.Meta then d.Kind, d.Headers, d.Children = m.Meta.Kind, m.Meta.Headers, m.Meta.Children end
+  if m.Meta then d.EarlierFailures, d.Snoozes = m.Meta.EarlierFailures, m.Meta.Snoozes end
   if checkpoint then d.Checkpoint, d.UncountedExpiries = checkpoint, m.Meta.UncountedExpiries end
   if m.Attempts > 1 or m.LastError ~= '' then d.Error, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end
   out.Deliveries[#out.Deliveries + 1], tx.delivered = d, tx.delivered + 1

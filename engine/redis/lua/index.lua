@@ -28,9 +28,9 @@ local Index = {}
 Index.__index = Index
 
 -- An Index outlives its run, but what it has read and buffered does not.
-local indexes, indexCount = {}, 0 -- by prefix
-local scanned = {} -- the indexes that the current run has read
-local changed, changedTop = {}, 0 -- an Index and a member for each that it has changed
+local indexes, indexCount = {a = nil, b = nil, c = nil}, 0 -- by prefix
+local scanned = {nil} -- the indexes that the current run has read
+local changed, changedTop = newList(16), 0 -- an Index and a member for each that it has changed
 
 local function index(prefix)
   local x = indexes[prefix]

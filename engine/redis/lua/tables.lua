@@ -19,7 +19,7 @@ end
 -- the kinds that are marked as cached, and skips decoding while the server has the
 -- same bytes. So an entry cannot be stale. Reads, such as Verify, always decode.
 local MAX_CACHED, MAX_CACHED_BYTES = 256, 1024 -- records, indexes or work; size of a record
-local lastData, lastRecords, lastCount = {}, {}, 0 -- by key
+local lastData, lastRecords, lastCount = {a = nil, b = nil, c = nil}, {a = nil, b = nil, c = nil}, 0 -- by key
 local lastQueues = {} -- the working copies of the last commit's last operation, by name
 local lastQueueKey = 'queue ' -- begin fetches this record along with the header
 

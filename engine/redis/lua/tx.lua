@@ -49,7 +49,7 @@ end
 
 -- newList returns an empty list with capacity n. Growing a small table step by
 -- step costs more than most transitions. {nil} is the same for one element, and
--- {_ = nil} for a field.
+-- a constructor with nil fields for a map.
 local function newList(n)
   return {unpack(calls, 1, n)} -- n nils
 end
