@@ -25,21 +25,10 @@ type conn struct {
 	prepare    func(query string) (*sql.Stmt, error)
 	statements map[string]*sql.Stmt
 
-	// If session is a *sql.Tx, pooled may be its connection. Package sql starts a
-	// goroutine for each query of a Tx, but none for a query of its connection.
-	// So a query that is repeated often is prepared again there. Such a query must
-	// not return driver.ErrBadConn, or package sql would wait for the Tx to end.
-	// The drivers return it only once their connection is closed or has panicked.
-	pooled  *sql.Conn
-	repeats map[string]int
-
 	// failed is the first error of Query or Exec. SQLite may have rolled back
 	// then, and would commit each later statement by itself.
 	failed error
 }
-
-// manyRepeats is about how many goroutines cost as much as preparing a query.
-const manyRepeats = 8
 
 func newConn(s session) *conn {
 	c := &conn{session: s, interrupt: context.Background(), statements: map[string]*sql.Stmt{}}
@@ -48,7 +37,6 @@ func newConn(s session) *conn {
 }
 
 func (c *conn) Query(query string, args, dest []any, next func() bool) error {
-	c.countRepeat(query)
 	return c.withStatement(query, func(s *sql.Stmt) error {
 		rows, err := s.QueryContext(c.interrupt, dereference(args)...)
 		if err != nil {
@@ -56,22 +44,6 @@ func (c *conn) Query(query string, args, dest []any, next func() bool) error {
 		}
 		return scan(rows, dest, next)
 	})
-}
-
-func (c *conn) countRepeat(query string) {
-	if c.pooled == nil || c.failed != nil {
-		return
-	}
-	c.repeats[query]++
-	if c.repeats[query] != manyRepeats {
-		return
-	}
-	s, err := c.pooled.PrepareContext(c.interrupt, query)
-	if err != nil {
-		c.failed = fromDriver(err)
-		return
-	}
-	c.statements[query] = s // the Tx closes the one that this replaces
 }
 
 func (c *conn) Exec(query string, args ...any) (changed int64, err error) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/metrics"
 	"strings"
 	"sync"
 	"testing"
@@ -135,12 +134,6 @@ func TestCostOfOneMessage(t *testing.T) {
 	}
 }
 
-func goroutinesCreated() int {
-	sample := []metrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
-	metrics.Read(sample)
-	return int(sample[0].Value.Uint64())
-}
-
 func TestStatementsOfServiceMessages(t *testing.T) {
 	const n = 200
 	ctx, path := t.Context(), newPath(t)
@@ -158,7 +151,6 @@ func TestStatementsOfServiceMessages(t *testing.T) {
 		}}
 	}
 	clear(counts)
-	goroutines := goroutinesCreated()
 	must(t, errOf(producer.Update(ctx, changes...)))
 	got, err := consumer.Claim(ctx, "q", queue.ClaimOptions{Max: n})
 	must(t, err)
@@ -166,17 +158,12 @@ func TestStatementsOfServiceMessages(t *testing.T) {
 		changes[i] = queue.AckChange{Receipt: d.Receipt}
 	}
 	must(t, errOf(consumer.Update(ctx, changes...)))
-	goroutines = goroutinesCreated() - goroutines
-	t.Log(counts, goroutines)
 
 	// Each message needs its payload, and its unique key in both handles.
 	for verb, each := range map[string]int{"SELECT": 3, "INSERT": 5, "UPDATE": 2, "DELETE": 1} {
 		if counts[verb] == 0 || counts[verb] > each*n+n/3 {
 			t.Errorf("%d messages took %d %s statements, want about %d each", n, counts[verb], verb, each)
 		}
-	}
-	if goroutines > n/2 {
-		t.Errorf("%d messages started %d goroutines", n, goroutines)
 	}
 }
 

@@ -143,8 +143,6 @@ func (w *writer) begin(ctx context.Context) error {
 	}
 	c := newConn(tx)
 	c.prepare = func(query string) (*sql.Stmt, error) { return w.statements.get(tx, query) }
-	c.pooled = l.pooled
-	c.repeats = map[string]int{}
 	w.loan = l
 	w.tx = tx
 	w.conn = c
@@ -171,7 +169,6 @@ func (w *writer) rollback() {
 }
 
 func (w *writer) returnLoan() {
-	w.conn.closeStatements()
 	w.loan.release()
 	w.loan = nil
 	w.tx = nil

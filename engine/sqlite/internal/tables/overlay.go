@@ -34,8 +34,8 @@ var maxCached = 1 << 12
 // an earlier one ended. Claims do that, because generated IDs sort by time.
 const readAhead = 32
 
-// overlay holds the records of one range of keys. It may serve one transaction after another as
-// long as nobody else changes the source.
+// overlay holds the records of one range of keys. It may serve one transaction
+// after another as long as nobody else changes the source.
 //
 // While no range is loaded, records is empty and a write only adds to changes.
 type overlay struct {
