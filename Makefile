@@ -128,7 +128,7 @@ man: ## write the manual pages into dist/man
 	$(GO) run ./cmd/holdfast tree | $(GO) -C internal/tools/mandoc run . -date $$(date -u +%Y-%m-%d) $(CURDIR)/dist/man
 
 golden: ## write the golden stores of VERSION, unless that has been released (needs a Redis or Valkey server)
-	@test -n "$(VERSION)" || { echo "give the next release, as in: make golden VERSION=0.2.0"; exit 2; }
+	@test -n "$(VERSION)" || { echo "give the next release, as in: make golden VERSION=0.3.0"; exit 2; }
 	HOLDFAST_REQUIRE_ALL=1 $(GO) test ./v2/internal/suite/golden -run TestWriteRelease -release "$(VERSION)"
 	$(GO) test ./v2/internal/suite/golden -count=1
 
