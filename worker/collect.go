@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/internal/rules"
 	"example.com/holdfast/queue"
 )
@@ -23,6 +24,8 @@ const reportEvery = time.Minute
 // report, which may be nil, receives either the bytes freed since its last such
 // call, or an error. It receives each at most once per minute, or per interval if
 // that is shorter. An error that stays the same is repeated only after the interval.
+// A collection that a backup or another collection has postponed is reported only
+// if the one before it was postponed too.
 func StartCollector(ctx context.Context, store queue.Store, every time.Duration, report func(freed int64, err error)) (stop func()) {
 	if report == nil {
 		report = func(int64, error) {}
@@ -41,6 +44,7 @@ type collector struct {
 	freed                 int64     // not reported yet
 	lastFreed, lastFailed time.Time // when each was reported
 	failure               string    // the last reported error
+	deferred              bool      // the last collection was postponed
 }
 
 // start collects in a new goroutine. stop ends it and waits for it.
@@ -71,7 +75,12 @@ func (c *collector) collect(ctx context.Context) {
 		c.freed = 0
 		c.lastFreed = time.Now()
 	}
-	c.reportError(ctx, err)
+	// Workers that start together postpone each other's first collection.
+	again := c.deferred
+	c.deferred = errors.Is(err, filestore.ErrDeferred)
+	if !c.deferred || again {
+		c.reportError(ctx, err)
+	}
 }
 
 // wait returns when the next collection is due, or when ctx ends.

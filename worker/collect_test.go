@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/filestore"
 	"example.com/holdfast/queue"
 )
 
@@ -49,6 +50,18 @@ func TestCollects(t *testing.T) {
 		want(t, "an hour after its end", s.noted(), []string{"begin", "end", "begin"})
 		w.wantStop()
 		want(t, "after the drain", s.noted(), []string{"begin", "end", "begin", "cut off"})
+	})
+}
+
+func TestCollectorReportsOnlyARepeatedPostponement(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		store := &collectingStore{s.tap, func(context.Context) error { return filestore.ErrDeferred }}
+		stop := StartCollector(context.Background(), store, time.Hour, func(int64, error) { s.note("reported") })
+		defer stop()
+		s.pass(time.Second)
+		want(t, "after one collection", s.noted(), []string(nil))
+		s.pass(70 * time.Minute)
+		want(t, "after two", s.noted(), []string{"reported"})
 	})
 }
 

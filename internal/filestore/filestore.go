@@ -5,6 +5,7 @@ package filestore
 
 import (
 	"context"
+	"errors"
 	"os"
 
 	"example.com/holdfast/internal/validate"
@@ -17,6 +18,9 @@ const StoreDir = ".fs-safe-queue-v2"
 
 // DefaultMinFreeBytes is the default of v2's Options.MinFreeBytes.
 const DefaultMinFreeBytes = 8 << 20
+
+// ErrDeferred is documented in package v2.
+var ErrDeferred = errors.New("garbage collection was postponed; try again later")
 
 // Store is an open file store with its maintenance methods.
 type Store interface {

@@ -22,7 +22,7 @@ var (
 	ErrFilesystem      = needsOperator("the filesystem is not supported")
 	ErrBusy            = errors.New("the store changes too fast to be read without its lock")
 	ErrStaleLock       = needsOperator("the store needs recovery after an interrupted commit")
-	ErrDeferred        = errors.New("garbage collection was postponed; try again later")
+	ErrDeferred        = filestore.ErrDeferred
 )
 
 type CorruptError = queue.CorruptError
