@@ -294,6 +294,9 @@ func (c extremeCall) interrupted(ctx context.Context, s queue.Store, always bool
 		defer time.AfterFunc(100*time.Microsecond, cancel).Stop()
 	}
 	_, refusal := c.on(ctx, s)
+	if c.method == "Migrate" && errors.Is(refusal, queue.ErrMigrated) {
+		return nil // another goroutine may migrate the same message
+	}
 	if _, err := classOf(refusal); err != nil {
 		return fmt.Errorf("concurrent %v: %w", c, err)
 	}
