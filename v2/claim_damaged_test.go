@@ -151,14 +151,16 @@ func (c *endsAfter) Err() error {
 }
 
 func TestClaimNamesUnreadablePayload(t *testing.T) {
-	s, w := storetest.Counted(t)
+	clock, jump := jumpingClock()
+	s, w := storetest.CountedWithClock(t, clock)
 	ctx := t.Context()
 	mustEnqueue(t, s, "mail", small("a"))
 	mustEnqueue(t, s, "mail", small("b"))
 	isPayload := func(_ fsguard.Op, path string) bool { return filepath.Base(path) == disk.PayloadFile }
 	w.Arm(faultfs.FailMatching(isPayload, syscall.EIO, 1000))
 	storetest.WantError(t, "claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/a")
-	h, err := s.Health(ctx, queue.HealthOptions{MaxWait: time.Nanosecond})
+	jump(time.Minute, time.Minute)
+	h, err := s.Health(ctx, queue.HealthOptions{MaxWait: time.Minute})
 	if err != nil || h.Severity() != queue.Problem || h.Findings[0].Code != queue.FindingUnreadable || !strings.Contains(h.Findings[0].Detail, "mail/a") {
 		t.Errorf("health: %+v, %v; want it to name mail/a", h, err)
 	}

@@ -112,8 +112,14 @@ func Smalls(n int) []queue.Message {
 
 // Counted returns a store on the real filesystem and a record of its operations.
 func Counted(t *testing.T) (*holdfast.Store, *faultfs.Wrapper) {
+	return CountedWithClock(t, nil)
+}
+
+// CountedWithClock returns a store on the real filesystem that reads the time from
+// clock, and a record of its operations. A nil clock is the system's.
+func CountedWithClock(t *testing.T, clock seam.Clock) (*holdfast.Store, *faultfs.Wrapper) {
 	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-	s, _ := New(t, Options(seam.Options{FS: w}))
+	s, _ := New(t, Options(seam.Options{FS: w, Clock: clock}))
 	t.Cleanup(func() {
 		for _, v := range w.Violations() {
 			t.Error(v)
